@@ -2,6 +2,8 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import { ApiClient } from "#api/client.ts";
 import type { Job, SucceededJob } from "#api/contract/jobs.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
+import { isErrorCode } from "#errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { confirmMembers } from "./confirm-members.ts";
 import type { CliIo, Output } from "./io.ts";
@@ -90,6 +92,13 @@ export class Session {
     job: Job<T> | Promise<Job<T>>,
     render: (clean: NoInfer<T>) => string | Table,
   ): Promise<void> => this.print((await this.finish(await job)).result, render);
+
+  /** Reports an outcome other than a plain success, on standard error. Throws the error of a change that has failed. */
+  readonly conclude = (outcome: Outcome | undefined): void => {
+    if (outcome?.kind === "failed")
+      throw new MicrocephError(isErrorCode(outcome.code) ? outcome.code : "INTERNAL", outcome.text);
+    if (outcome && this.format === "table") this.tell(outcome.text, (text) => `${text}\n`);
+  };
 
   /** Show it once, or, `watched`, again every two seconds until Ctrl-C; what fails later is said, and tried again. */
   readonly show = async (watched: boolean | undefined, once: () => Promise<void>): Promise<void> => {

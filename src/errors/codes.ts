@@ -572,7 +572,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The restore could damage data that is in use, its data does not fit, or the path to restore leads through a symbolic link.",
+      "The restore could damage data that is in use, its destination exists, its data does not fit, or the path to restore leads through a symbolic link.",
     remedy:
       "Close the file, unmap the image or make room, and try again. You can also restore to a new name.",
   },

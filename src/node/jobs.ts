@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
 import type { Job } from "#api/contract/jobs.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { logDetailsOf } from "#health/log-quote.ts";
 import type { Json } from "#ids/json.ts";
@@ -13,6 +14,8 @@ export interface JobRecord extends Job {
   readonly result: Json;
   /** Without a topic, a failure becomes no incident, because the code that started the job deals with it. */
   readonly topic?: JobTopic;
+  /** Why the work has failed although the job has succeeded, as a refused disk does in MicroCeph. */
+  readonly refusal?: { readonly code: string; readonly message: string };
   /** Whether a caller has received the job's failure, or has dismissed its incident. */
   readonly notice?: "received" | "dismissed";
 }
@@ -57,6 +60,7 @@ export interface JobsDeps {
   readonly runners: Readonly<Record<string, JobRunner>>;
   /** The kinds of jobs whose runners check `isCancelled`. */
   readonly cancellable?: readonly string[];
+  readonly outcomeOf?: (job: Job) => Outcome | undefined;
   readonly now: () => number;
   readonly log: Logger;
   /** Receives the end of each job, its first changes, and then one change for each tenth of its progress. */
@@ -152,7 +156,8 @@ export class Jobs {
 
   notice(job: JobRecord, notice: "received" | "dismissed"): void {
     // A failure that could not be written to disk must not be stored now, because the job then resumes.
-    if (job.state !== "failure" || job.notice === "dismissed" || this.#latest.has(job.id)) return;
+    const hasFailed = job.state === "failure" || job.refusal !== undefined;
+    if (!hasFailed || job.notice === "dismissed" || this.#latest.has(job.id)) return;
     this.#save({ ...job, notice });
   }
 
@@ -233,7 +238,9 @@ export class Jobs {
           announce();
         },
       });
-      update({ state: "success", progress: 100, step: "done", result: result as Json });
+      const ended = { state: "success", progress: 100, step: "done", result: result as Json } as const;
+      const { kind, code = "INTERNAL", text = "" } = this.#deps.outcomeOf?.({ ...current, ...ended }) ?? {};
+      update({ ...ended, ...(kind === "failed" && { refusal: { code, message: text } }) });
     } catch (error) {
       // When the daemon stops, the job stays `running` on disk, and the next run resumes it.
       if (this.#stopped) {

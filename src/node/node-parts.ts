@@ -9,6 +9,7 @@ import { ProcessRunner } from "#ceph/runner/process-runner.ts";
 import { startDetached, startInSystemd } from "#ceph/runner/start-supervisor.ts";
 import { Discovery } from "#discovery/discovery.ts";
 import { messageOf } from "#errors/microceph-error.ts";
+import { outcomeOfJob } from "#features/outcomes.ts";
 import { discardIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
 import { type LobbyHandler, LobbyHost } from "#mesh/lobby/lobby-host.ts";
 import { onceStarted } from "#mesh/lobby/once-started.ts";
@@ -180,6 +181,7 @@ export async function openParts(
   const kinds = features.flatMap(({ jobs = [] }) => jobs);
   const jobs = new Jobs({
     store,
+    outcomeOf: outcomeOfJob,
     cancellable: kinds.filter(({ cancellable }) => cancellable).map(({ kind }) => kind),
     runners: Object.fromEntries(
       kinds.map((job): [string, JobRunner] => [job.kind, (request, tools) => job.run(node, request, tools)]),

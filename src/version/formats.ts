@@ -38,6 +38,8 @@ export const formatFor = {
   changeRecord: 7,
   /** A share can have an ID that does not follow from its name. An earlier member would not find it, or take another's files. */
   shareIds: 7,
+  /** The history records exact outcomes and their reasons. An earlier member would drop them, and never agree with the others. */
+  historyEndings: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

@@ -1,8 +1,14 @@
 import type { DraftOf, ReplyOf } from "#api/contract/endpoint.ts";
 import type { Envelope, ErrorEnvelope } from "#api/contract/envelope.ts";
 import type { Job, SucceededJob } from "#api/contract/jobs.ts";
+import { outcomeOfJobError } from "#api/contract/outcome.ts";
 import { waitingMs } from "#api/route.ts";
-import { type PageCall, type PageInput, pageCalls } from "#features/admin/page-server/page-calls.ts";
+import {
+  type PageCall,
+  type PageChange,
+  type PageInput,
+  pageCalls,
+} from "#features/admin/page-server/page-calls.ts";
 import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
 import { type Endpoints, routes } from "#features/routes.ts";
 import { Refusal } from "./model/refusal.ts";
@@ -36,17 +42,20 @@ export const sessionEnded = "session-ended";
 /** `run` precedes each call that stores data, and can refuse the call by throwing. `ConfirmMembers` sets it. */
 export const beforeData = { run: async (): Promise<void> => undefined };
 
-/** Calls the API of the node that serves this page, or of the member `target`. Throws a Refusal. */
-export function call<Name extends PageCall>(
+/** Ends the wait for a job that somebody has cancelled. */
+export class Cancellation extends Refusal {}
+
+/** Asks the node that serves this page, or the member `target`. `change.ts` makes changes. Throws a Refusal. */
+export function call<Name extends Exclude<PageCall, PageChange>>(
   name: Name,
   input: PageInput<Name>,
   target?: string,
 ): Promise<ReplyOf<Endpoints[Name]>> {
-  return callConfirmed(name, input, undefined, target);
+  return request(name, input, undefined, target);
 }
 
-/** Like `call`, with the phrase that the user typed to confirm a destructive action. */
-export async function callConfirmed<Name extends PageCall>(
+/** Only for `call` and `change`. */
+export async function request<Name extends PageCall>(
   name: Name,
   input: PageInput<Name>,
   confirm: string | undefined,
@@ -92,8 +101,11 @@ export async function finish<Result>(
       await new Promise((resolve) => setTimeout(resolve, 1_000));
     }
   }
-  if (job.error !== null) throw Refusal.reported(job.error);
-  return job as SucceededJob<Result>;
+  if (job.error === null) return job as SucceededJob<Result>;
+  const { code, message } = job.error;
+  throw outcomeOfJobError(job.error).kind === "cancelled"
+    ? new Cancellation(code, message)
+    : Refusal.reported(job.error);
 }
 
 /** A job belongs to one member, but the virtual IP and the cluster's name can move to another member while it runs. */

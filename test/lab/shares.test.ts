@@ -252,7 +252,7 @@ labSuite("shares on one host", () => {
     expect(await web.page.title()).not.toContain("Healthy");
     await web.inspect("stopped-disk");
     await web.button("Start disk").click();
-    await web.sees(`Started disk ${osd}.`);
+    await web.sees(`Disk ${osd} is running.`);
     expect(web.faults).toEqual([]);
   });
 });

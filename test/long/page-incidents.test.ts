@@ -70,7 +70,7 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await web.go("Overview");
     await cluster.run("n1", "disk", "stop", String(osd));
     await press("Start disk");
-    await web.sees(`Started disk ${osd}.`);
+    await web.sees(`Disk ${osd} is running.`);
     await cluster.healthy("n1", minutes(2));
     const hanging = await pidOf(lab, "n1", `osd.${osd}`);
     await seesHealthy();

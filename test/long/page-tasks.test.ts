@@ -310,7 +310,7 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await cluster.healthy("n1", minutes(1));
     process.kill(cluster.daemons("n1").get(name) ?? Number.NaN, "SIGABRT");
     await web.button("Acknowledge").click();
-    await web.sees("Acknowledged the crash reports");
+    await web.sees("All crash reports are acknowledged");
     expect(await cluster.cephJson("n1", "crash", "ls-new")).toEqual([]);
   });
 

@@ -236,7 +236,7 @@ labSuite("updates on the web page", () => {
     await web.closeDialog();
     await inspect("updates-failed");
     await web.button("Dismiss", card).click();
-    await web.sees("Dismissed the failure");
+    await web.sees("The update or reboot is closed");
   });
 
   it("recommends only the undo of an unfinished update, and shows what really runs", async () => {

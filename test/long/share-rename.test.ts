@@ -163,7 +163,7 @@ rootSuite("renaming a share", "mounts", () => {
       await dialog.getByLabel("New name").fill(second.toUpperCase());
       await picture(page, "rename-share");
       await dialog.getByRole("button", { name: "Rename share" }).click();
-      await page.getByText(/^Renamed /).waitFor();
+      await page.getByText(/^The share is now named /).waitFor();
     } finally {
       await browser.close();
       await rm(directory, { recursive: true, force: true });

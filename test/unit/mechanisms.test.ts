@@ -46,6 +46,20 @@ const forAdministrators = "answers a route that viewers cannot call";
 
 const jobs: readonly Job[] = [
   {
+    job: "declares a success",
+    isDoneBy: (code) => /[ (]changed\(["`r]|kind: "changed"/.test(code),
+    allowed: {
+      "api/contract/outcome.ts": mechanism,
+      "features/outcomes.ts": mechanism,
+      "features/admin/accounts/activity.ts":
+        "records a reply in which `features/outcomes.ts` finds no shortfall",
+      "features/admin/page-server/page-host.ts":
+        "records the password change of a share's user, who has no session",
+      "web/account/own-account.tsx": "uses the routes of the session, which either succeed or throw",
+      "web/views/checks.tsx": "saves a file in the browser",
+    },
+  },
+  {
     job: "sets an interval",
     isDoneBy: (code) => /\bsetInterval\b/.test(code),
     allowed: {

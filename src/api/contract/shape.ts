@@ -61,3 +61,6 @@ export const logLines = z
   .readonly()
   .optional()
   .describe("lines of a log that explain the fault; a viewer of the web page does not get them");
+
+/** In the result of a request that succeeds when it is repeated. */
+export const unchangedFlag = z.literal(true).optional().describe("set if there was nothing to do");

@@ -1,10 +1,12 @@
 import { KeyRound, Plus, Trash2, UserCog } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AccountRow, ChangedAccount } from "#features/admin/accounts/contract.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
+import type { AccountRow } from "#features/admin/accounts/contract.ts";
 import type { Role } from "#features/admin/accounts/state.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { call, callConfirmed } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
@@ -64,14 +66,8 @@ export function AllAccounts(): VNode {
 
 function NewAccount({ initialRole }: { readonly initialRole: Role }): VNode {
   const [role, setRole] = useState(initialRole);
-  const submit = async (fields: Fields): Promise<string> => {
-    const added = await call("addAccount", {
-      name: fields.text("name"),
-      password: newPassword(fields),
-      role,
-    });
-    return success(`Added the account ${added.name}.`, added);
-  };
+  const submit = async (fields: Fields): Promise<Outcome> =>
+    change("addAccount", { name: fields.text("name"), password: newPassword(fields), role });
   return (
     <FormDialog title="New account" submit="Add account" onSubmit={submit}>
       <Field label="Name" name="name" hint="Up to 20 letters and digits, such as alice." />
@@ -83,13 +79,9 @@ function NewAccount({ initialRole }: { readonly initialRole: Role }): VNode {
 
 function AccountMenu({ account }: { readonly account: AccountRow }): VNode {
   const { name } = account;
-  const reset = async (fields: Fields): Promise<string> =>
-    success(
-      `${name} has a new password.`,
-      await call("resetAccount", { name, password: newPassword(fields) }),
-    );
-  const remove = async (typed: string): Promise<string> =>
-    success(`Removed the account ${name}.`, await callConfirmed("removeAccount", { name }, typed));
+  const reset = async (fields: Fields): Promise<Outcome> =>
+    change("resetAccount", { name, password: newPassword(fields) });
+  const remove = async (typed: string): Promise<Outcome> => change("removeAccount", { name }, { typed });
   return (
     <Menu label={`Actions for ${name}`}>
       <DialogButton label="Change role" icon={UserCog}>
@@ -117,16 +109,10 @@ function AccountMenu({ account }: { readonly account: AccountRow }): VNode {
 
 function ChangeRole({ account: { name, role: before } }: { readonly account: AccountRow }): VNode {
   const [role, setRole] = useState(before);
-  const submit = async (): Promise<string> =>
-    success(`The role of ${name} is now ${role}.`, await call("setAccountRole", { name, role }));
+  const submit = async (): Promise<Outcome> => change("setAccountRole", { name, role });
   return (
     <FormDialog title={`Change the role of ${name}`} submit="Change role" onSubmit={submit}>
       <Choice label="Role" name="role" options={roleOptions} value={role} onChange={setRole} />
     </FormDialog>
   );
-}
-
-function success(sentence: string, { pending_on }: ChangedAccount): string {
-  if (pending_on.length === 0) return sentence;
-  return `${sentence} The change reaches ${pending_on.join(", ")} when contact is restored.`;
 }

@@ -2,7 +2,8 @@ import { Download, RefreshCw, ShieldCheck } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { AuthorityReport } from "#features/cluster/certificates/contract.ts";
-import { call, callConfirmed } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useAnswer } from "../hooks.ts";
 import { Button, DialogButton } from "../kit/button.tsx";
 import { Dialog } from "../kit/dialog.tsx";
@@ -28,7 +29,9 @@ export function BrowserTrust(): VNode {
 }
 
 function NoAuthority(): VNode {
-  const create = async (): Promise<VNode> => <Install authority={await call("createPageAuthority", {})} />;
+  const create = async (): Promise<VNode> => (
+    <Install authority={(await change("createPageAuthority", {})).result} />
+  );
   const action = (
     <DialogButton label="Create certificate" icon={ShieldCheck}>
       <FormDialog title="Create the cluster's certificate" submit="Create certificate" onSubmit={create}>
@@ -50,7 +53,7 @@ function NoAuthority(): VNode {
 function Authority({ authority }: AuthorityProps): VNode {
   const { names, networks, uncovered, sha256, expires_at } = authority;
   const replace = async (typed: string): Promise<VNode> => (
-    <Install authority={await callConfirmed("replacePageAuthority", {}, typed)} />
+    <Install authority={(await change("replacePageAuthority", {}, { typed })).result} />
   );
   return (
     <>

@@ -3,6 +3,7 @@ import { useEffect } from "preact/hooks";
 import { confirmFounders, foundersHeading, foundersQuestion } from "#api/confirm-founders.ts";
 import type { Founder } from "#api/contract/mesh-status.ts";
 import { beforeData, call, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import { Dialog, Dialogs, useDialog } from "../kit/dialog.tsx";
 
 /** Asks about the members before the cluster stores its first data. The question appears above the form that was sent. */
@@ -36,7 +37,7 @@ async function confirmMembers(ask: (founders: readonly Founder[]) => Promise<Ans
       if (answer !== null) return answer;
       throw new Refusal("CANCELLED", "nothing was created, because the question was not answered");
     },
-    end: (request) => call("endFounding", request),
+    end: async (request) => (await change("endFounding", request)).result,
     refusal: (message, advice) => new Refusal("CONFIRMATION_NEEDED", message, advice),
   });
 }

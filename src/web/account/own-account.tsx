@@ -2,6 +2,7 @@ import { KeyRound, Smartphone } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { renderSVG } from "uqr";
+import { changed, type Outcome } from "#api/contract/outcome.ts";
 import { obtainSession } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { DialogButton } from "../kit/button.tsx";
@@ -56,12 +57,12 @@ function CurrentPassword(): VNode {
 }
 
 function ChangePassword(): VNode {
-  const submit = async (fields: Fields): Promise<string> => {
+  const submit = async (fields: Fields): Promise<Outcome> => {
     await obtainSession("/own/password", {
       password: fields.raw("password"),
       new_password: newPassword(fields),
     });
-    return "Your password was changed, and your other browsers were signed out.";
+    return changed("Your password was changed, and your other browsers were signed out.");
   };
   return (
     <FormDialog title="Change password" submit="Change password" onSubmit={submit}>
@@ -77,13 +78,13 @@ function TurnTwoStepOn({ name }: { readonly name: string }): VNode {
   const picture = renderSVG(`otpauth://totp/${issuer}:${name}?secret=${secret}&issuer=${issuer}`, {
     border: 4,
   });
-  const submit = async (fields: Fields): Promise<string> => {
+  const submit = async (fields: Fields): Promise<Outcome> => {
     await obtainSession("/own/two-step", {
       password: fields.raw("password"),
       secret,
       code: fields.text("code"),
     });
-    return "Two-step sign-in is on, and your other browsers were signed out.";
+    return changed("Two-step sign-in is on, and your other browsers were signed out.");
   };
   return (
     <FormDialog title="Turn two-step sign-in on" submit="Turn on" onSubmit={submit}>
@@ -101,9 +102,9 @@ function TurnTwoStepOn({ name }: { readonly name: string }): VNode {
 }
 
 function TurnTwoStepOff(): VNode {
-  const submit = async (fields: Fields): Promise<string> => {
+  const submit = async (fields: Fields): Promise<Outcome> => {
     await obtainSession("/own/two-step", { password: fields.raw("password"), secret: null });
-    return "Two-step sign-in is off.";
+    return changed("Two-step sign-in is off.");
   };
   return (
     <FormDialog title="Turn two-step sign-in off" submit="Turn off" onSubmit={submit}>

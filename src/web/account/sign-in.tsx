@@ -1,7 +1,8 @@
 import { Boxes } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, changeSharePassword, obtainSession, Refusal } from "../api.ts";
+import { changeSharePassword, obtainSession, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import { Button } from "../kit/button.tsx";
 import { Refused } from "../kit/feedback.tsx";
 import { Check, Field, type Fields, Form } from "../kit/form.tsx";
@@ -97,7 +98,7 @@ export function CodeField(): VNode {
 export function FirstAdministrator({ onSkip }: { readonly onSkip: () => void }): VNode {
   const submit = async (fields: Fields): Promise<void> => {
     const credentials = { name: fields.text("name"), password: newPassword(fields) };
-    await call("addAccount", { ...credentials, role: "administrator" });
+    await change("addAccount", { ...credentials, role: "administrator" });
     await obtainSession("/sign-in", credentials);
   };
   return (

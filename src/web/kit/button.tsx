@@ -1,11 +1,12 @@
 import { Ellipsis, type IconNode } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useRef } from "preact/hooks";
-import { Refusal } from "../api.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { useCanChange } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";
 import { useDialog } from "./dialog.tsx";
 import { Icon } from "./icon.tsx";
+import { outcomeTones, toastOfThrown } from "./outcome.ts";
 import { useToast } from "./toast.tsx";
 
 interface Appearance {
@@ -49,19 +50,19 @@ interface GuardedProps extends Appearance {
   readonly forViewers?: boolean;
 }
 
-/** Acts at once, so it suits only what is harmless or easy to undo. `run` returns the message of its success. */
+/** Acts at once, so it suits only what is harmless or easy to undo. It shows the outcome as a toast. */
 export function ActionButton({
   run,
   forViewers = false,
   ...appearance
-}: GuardedProps & { readonly run: (report: Report) => Promise<string> }): VNode | null {
+}: GuardedProps & { readonly run: (report: Report) => Promise<Outcome> }): VNode | null {
   const action = useAction();
   const toast = useToast();
   if (!useCanChange() && !forViewers) return null;
   const name = appearance.name ?? appearance.label;
-  const succeed = (text: string): void => toast(text, "ok", name);
-  const fail = (error: unknown): void => toast(Refusal.of(error), "error", name);
-  const start = (): void => action.run((report) => run(report).then(succeed, fail));
+  const show = ({ kind, text }: Outcome): void => toast(text, outcomeTones[kind], name);
+  const fail = (error: unknown): void => toast(...toastOfThrown(error), name);
+  const start = (): void => action.run((report) => run(report).then(show, fail));
   return <Button {...appearance} busy={action.progress !== null} onClick={start} />;
 }
 

@@ -1,18 +1,20 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Refusal } from "../api.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
+import { Cancellation } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { Dialog, useDialog } from "./dialog.tsx";
 import { Field, type Fields, Form, type FormProps } from "./form.tsx";
+import { outcomeTones, toastOfThrown } from "./outcome.ts";
 import { useToast } from "./toast.tsx";
 
-/** The message of a success, which closes the dialog, or the dialog that follows. */
-export type Outcome = string | VNode;
+/** An outcome becomes a toast, and closes the dialog unless another dialog follows. A dialog alone shows the outcome itself. */
+export type Ending = VNode | (Outcome & { readonly next?: VNode });
 
 interface FormDialogProps extends Pick<FormProps, "submit" | "tone" | "ready" | "children"> {
   readonly title: string;
   readonly wide?: boolean;
-  readonly onSubmit: (fields: Fields, report: Report) => Promise<Outcome>;
+  readonly onSubmit: (fields: Fields, report: Report) => Promise<Ending>;
 }
 
 /** If the user closes the dialog while its work is running, the work continues and its result becomes a toast. */
@@ -28,14 +30,16 @@ export function FormDialog({ title, wide, onSubmit, ...form }: FormDialogProps):
   );
   const submit = async (fields: Fields, report: Report): Promise<void> => {
     try {
-      const outcome = await onSubmit(fields, report);
+      const ending = await onSubmit(fields, report);
       toast(null, "ok", title);
-      if (typeof outcome !== "string") return open(outcome);
-      toast(outcome);
-      close();
+      if (!("kind" in ending)) return open(ending);
+      toast(ending.text, outcomeTones[ending.kind]);
+      if (ending.next) open(ending.next);
+      else close();
     } catch (error) {
-      if (isOpen.current) throw error;
-      toast(Refusal.of(error), "error", title);
+      if (isOpen.current && !(error instanceof Cancellation)) throw error;
+      toast(...toastOfThrown(error), title);
+      if (isOpen.current) close();
     }
   };
   return (
@@ -48,7 +52,7 @@ export function FormDialog({ title, wide, onSubmit, ...form }: FormDialogProps):
 interface ConfirmDialogProps extends Pick<FormDialogProps, "title" | "submit" | "ready"> {
   /** What the user must type; null if nothing. The server checks the phrase again. */
   readonly phrase: string | null;
-  readonly onConfirm: (typed: string, report: Report, fields: Fields) => Promise<Outcome>;
+  readonly onConfirm: (typed: string, report: Report, fields: Fields) => Promise<Ending>;
   /** The plan: what will happen, and what the cluster survives afterwards. */
   readonly children: ComponentChildren;
 }
@@ -64,7 +68,7 @@ export function ConfirmDialog({
   const [typed, setTyped] = useState("");
   const [attempts, setAttempts] = useState(0);
   // A request that failed may still have acted, so each attempt needs its own confirmation.
-  const confirm = (fields: Fields, report: Report): Promise<Outcome> =>
+  const confirm = (fields: Fields, report: Report): Promise<Ending> =>
     onConfirm(typed, report, fields).finally(() => {
       setTyped("");
       setAttempts(attempts + 1);

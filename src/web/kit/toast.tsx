@@ -38,7 +38,7 @@ export function Toasts({ children }: { readonly children: ComponentChildren }): 
     if (text === null) return;
     const toast = { text, tone, action: action ?? null };
     setToasts((all) => [...all, toast]);
-    if (tone === "ok") setTimeout(dismiss, successMs, toast);
+    if (tone === "ok" || tone === "info") setTimeout(dismiss, successMs, toast);
     // Showing the popover again puts it above a dialog that was opened later.
     layer.current?.togglePopover(false);
     layer.current?.togglePopover(true);

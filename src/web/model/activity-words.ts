@@ -6,6 +6,7 @@ const buttonNames: Readonly<Record<string, string>> = {
   "adopt disks": "find disks",
   "archive crashes": "acknowledge crash reports",
   bootstrap: "start a cluster",
+  "cancel job": "cancel or dismiss the job",
   "cancel rollout": "cancel or dismiss an update or reboot",
   "cancel shutdown": "start the cluster again",
   "create backup key": "show the SSH key for backups",

@@ -1,7 +1,8 @@
 import type { VNode } from "preact";
 import { counted } from "#ids/counted.ts";
-import { call, finish } from "../api.ts";
-import { type Report, useAnswer } from "../hooks.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
+import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { fewestCopies, recommendedCopies } from "../model/protection.ts";
@@ -16,16 +17,13 @@ export function AddCopy(): VNode {
     return call("planReplicas", { ...everyPool, size });
   }, 10);
   const plan = answer.refusal ? undefined : answer.value;
-  const raise = async (size: number, report: Report): Promise<string> => {
-    await finish(await call("setReplicas", { ...everyPool, size }), report);
-    return `The cluster now keeps ${size} copies. It makes the new copies in the background.`;
-  };
+
   return (
     <FormDialog
       title="Keep one more copy"
       submit={plan ? `Keep ${plan.size} copies` : "Keep one more copy"}
       ready={plan !== undefined && !plan.refused && plan.pools.length > 0}
-      onSubmit={(_, report) => raise(plan?.size ?? 0, report)}
+      onSubmit={(_, report) => change("setReplicas", { ...everyPool, size: plan?.size ?? 0 }, { report })}
     >
       <Shown answer={answer}>
         {({ size, pools, outlook, warnings, refused }) =>

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { PackageOffer } from "#features/lifecycle/releases/contract.ts";
 import { joinLine } from "#features/lifecycle/releases/join-line.ts";
 import { shortBuild } from "#version/build-text.ts";
-import { call, finish } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";
 import { Copy } from "../kit/copy.tsx";
@@ -46,6 +46,6 @@ export function AddMachine(): VNode {
 }
 
 async function requestOffer(report: Report): Promise<PackageOffer> {
-  const { result } = await finish(await call("offerPackage", {}), report);
-  return { ...result, line: joinLine(result.line, (await call("inviteMachine", {})).token) };
+  const { result } = await change("offerPackage", {}, { report });
+  return { ...result, line: joinLine(result.line, (await change("inviteMachine", {})).result.token) };
 }

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { AdmissionMode } from "#api/contract/mesh-status.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { callConfirmed } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { DialogButton } from "../kit/button.tsx";
 import { Choice } from "../kit/form.tsx";
@@ -59,9 +59,7 @@ function ChangeAdmission({ initial }: { readonly initial: AdmissionMode }): VNod
       title="Who may join"
       submit="Save"
       phrase={confirmationOf("setAdmission", request)}
-      onConfirm={(typed) =>
-        callConfirmed("setAdmission", request, typed).then(() => "Saved the rule for new nodes.")
-      }
+      onConfirm={(typed) => change("setAdmission", request, { typed })}
     >
       <Choice label="When a new node appears" name="mode" options={modes} value={mode} onChange={setMode} />
     </ConfirmDialog>

@@ -1,10 +1,12 @@
 import { Bell, BellOff, Plus, Send, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { ChannelKind, ChannelStatus } from "#features/monitoring/alerts/contract.ts";
 import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, Refusal } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useAnswer } from "../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
@@ -65,10 +67,7 @@ export function Alerts(): VNode {
         <Notice tone="warning">
           <div class="row apart">
             No alerts are sent until {localTime(silencedUntil)}.
-            <ActionButton
-              label="End the silence"
-              run={() => call("silenceAlerts", { seconds: 0 }).then(() => "Alerts are sent again.")}
-            />
+            <ActionButton label="End the silence" run={() => change("silenceAlerts", { seconds: 0 })} />
           </div>
         </Notice>
       )}
@@ -107,7 +106,12 @@ function Channels({
       ]}
       actions={({ name }) => (
         <>
-          <ActionButton label="Test" name={`Test ${name}`} icon={Send} run={() => test(name)} />
+          <ActionButton
+            label="Test"
+            name={`Test ${name}`}
+            icon={Send}
+            run={() => change("testAlertChannels", { name })}
+          />
           <Menu label={`Actions for ${name}`}>
             <DialogButton label="Remove" icon={Trash2} tone="danger">
               <RemoveChannel name={name} isLast={channels.length === 1} />
@@ -140,23 +144,12 @@ function Delivery({
   );
 }
 
-async function test(name: string): Promise<string> {
-  const [result] = await call("testAlertChannels", { name });
-  if (result?.error === null)
-    return `The server of ${name} accepted a test message. Check that it has arrived.`;
-  throw new Refusal(
-    "ALERT_NOT_DELIVERED",
-    `the test of ${name} failed: ${result?.error ?? "there is no such channel"}`,
-  );
-}
-
 function AddChannel(): VNode {
   const [kind, setKind] = useState<ChannelKind>("ntfy");
   const { example, hint } = kinds[kind];
-  const add = async (fields: Fields): Promise<string> => {
+  const add = async (fields: Fields): Promise<Outcome> => {
     const destination = kind === "mail" ? mailDestination(fields) : { url: fields.text("url") };
-    const { name } = await call("addAlertChannel", { name: fields.text("name"), kind, ...destination });
-    return `Added ${name}. Choose “Test” to check the channel.`;
+    return change("addAlertChannel", { name: fields.text("name"), kind, ...destination });
   };
   return (
     <FormDialog title="Add a channel" submit="Add channel" onSubmit={add}>
@@ -192,10 +185,8 @@ function mailDestination(fields: Fields): { url: string; to: string; from?: stri
 }
 
 function Silence(): VNode {
-  const silence = async (fields: Fields): Promise<string> => {
-    await call("silenceAlerts", { seconds: Number(fields.text("hours")) * 3600 });
-    return "Alerts are silenced.";
-  };
+  const silence = (fields: Fields): Promise<Outcome> =>
+    change("silenceAlerts", { seconds: Number(fields.text("hours")) * 3600 });
   const options = [1, 4, 24, 72].map((hours) => [String(hours), counted(hours, "hour")] as const);
   return (
     <FormDialog title="Silence alerts" submit="Silence" onSubmit={silence}>
@@ -214,9 +205,7 @@ function RemoveChannel({ name, isLast }: { readonly name: string; readonly isLas
       title={`Remove ${name}`}
       submit="Remove channel"
       phrase={confirmationOf("removeAlertChannel", { name })}
-      onConfirm={(typed) =>
-        callConfirmed("removeAlertChannel", { name }, typed).then(() => `Removed ${name}.`)
-      }
+      onConfirm={(typed) => change("removeAlertChannel", { name }, { typed })}
     >
       <p>The cluster sends no more messages to {name}.</p>
       {isLast && (

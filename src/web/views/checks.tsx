@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { changed } from "#api/contract/outcome.ts";
 import { spaceSentence } from "#features/monitoring/advise/advice-text.ts";
 import { reportNotice } from "#features/monitoring/doctor/report-notice.ts";
 import { besidesIncidents } from "#features/monitoring/incidents/incident-text.ts";
@@ -25,7 +26,7 @@ export function Checks(): VNode {
             label="Save a problem report"
             run={async () => {
               download("microceph-report.txt", "text/plain", (await call("problemReport", {})).text);
-              return "Saved the report.";
+              return changed("Saved the report.");
             }}
           />
         </div>

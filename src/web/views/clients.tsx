@@ -3,14 +3,15 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ClientKind, ClientRow, Connection } from "#features/access/connect/contract.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { call, callConfirmed, Refusal } from "../api.ts";
+import { call, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Choice, Field, type Fields, Select } from "../kit/form.tsx";
-import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
+import { ConfirmDialog, type Ending, FormDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card, Details, Empty, Lines, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { linkTo } from "../router.ts";
@@ -159,7 +160,7 @@ function Connect(): VNode {
   const fileSystems = useAnswer(() => call("fileSystems", {}), 60).value ?? [];
   const shares = useAnswer(() => call("shares", {}), 60).value;
   const hasFiles = kind === "linux" ? storage === "files" : kind === "proxmox" || kind === "kubernetes";
-  const connect = async (fields: Fields, report: Report): Promise<VNode> => {
+  const connect = async (fields: Fields, report: Report): Promise<Ending> => {
     const name = fields.text("name");
     const files = { folder: fields.text("folder") || name, mount: fields.text("mount") || `/mnt/${name}` };
     const disk = { size: Math.round(Number(fields.text("size")) * 1024 ** 3) };
@@ -174,14 +175,15 @@ function Connect(): VNode {
     const isNew = !(await call("connectedClients", {})).some((client) => client.name === name);
     const request = { kind, name, ...linux, ...fs };
     const narrow = isNew && (namesShares || hasOwnFolder);
-    const connection = await call("connectClient", { ...request, ...(narrow && { narrow }) }).catch(
+    const outcome = await change("connectClient", { ...request, ...(narrow && { narrow }) }).catch(
       (error: unknown) => {
         // The folder has files from an earlier connection. The daemon refuses again if the key would reach a share.
         if (!narrow || namesShares || Refusal.of(error).code !== "SHARE_EXPOSED") throw error;
-        return call("connectClient", request);
+        return change("connectClient", request);
       },
     );
-    return <Setup connection={connection} />;
+    const next = <Setup connection={outcome.result} />;
+    return outcome.kind === "changed" ? next : { ...outcome, next };
   };
   return (
     <FormDialog title="Connect a client" submit="Create setup" onSubmit={connect}>
@@ -235,7 +237,7 @@ function ShowSetup({ client: { kind, name } }: { readonly client: ClientRow }): 
     <FormDialog
       title={`Setup of ${name}`}
       submit="Show the commands"
-      onSubmit={async () => <Setup connection={await call("connectClient", { kind, name })} />}
+      onSubmit={async () => <Setup connection={(await change("connectClient", { kind, name })).result} />}
     >
       <p>
         The commands contain the secret key of {name}. Pasting them again on that client updates its setup.
@@ -245,12 +247,17 @@ function ShowSetup({ client: { kind, name } }: { readonly client: ClientRow }): 
 }
 
 function Narrow({ client: { kind, name } }: { readonly client: ClientRow }): VNode {
-  const undo = useAnswer(() => call("disconnectClient", { name, dry_run: true }), 3600);
+  const undo = useAnswer(
+    async () => (await change("disconnectClient", { name, dry_run: true })).result,
+    3600,
+  );
   return (
     <FormDialog
       title={`Keep ${name} away from shares`}
       submit="Change the key's access"
-      onSubmit={async () => <Setup connection={await call("connectClient", { kind, name, narrow: true })} />}
+      onSubmit={async () => (
+        <Setup connection={(await change("connectClient", { kind, name, narrow: true })).result} />
+      )}
     >
       <p>
         {name} gets a separate folder, and can no longer open its present files. Those files are kept, and its
@@ -283,17 +290,16 @@ function Setup({ connection: { name, kind, notes, script } }: { readonly connect
 
 function Disconnect({ name }: { readonly name: string }): VNode {
   // Every request appears in the history, so this one is not repeated.
-  const undo = useAnswer(() => call("disconnectClient", { name, dry_run: true }), 3600);
+  const undo = useAnswer(
+    async () => (await change("disconnectClient", { name, dry_run: true })).result,
+    3600,
+  );
   return (
     <ConfirmDialog
       title={`Disconnect ${name}`}
       submit="Disconnect"
       phrase={confirmationOf("disconnectClient", { name })}
-      onConfirm={(typed) =>
-        callConfirmed("disconnectClient", { name }, typed).then(
-          () => `Disconnected ${name}. Its data is kept.`,
-        )
-      }
+      onConfirm={(typed) => change("disconnectClient", { name }, { typed })}
     >
       <p>
         The key of {name} stops working. Its files and virtual disks are kept. First paste these commands on

@@ -5,7 +5,8 @@ import { mountCommand } from "#features/access/nfs/mount-command.ts";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import { offers } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { call, callConfirmed } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
@@ -59,9 +60,7 @@ export function Exports({ shares }: { readonly shares: readonly ShareRow[] }): V
                 title={`Remove the export ${pseudo_path}`}
                 submit="Remove export"
                 phrase={confirmationOf("removeExport", { pseudo_path })}
-                onConfirm={(typed) =>
-                  callConfirmed("removeExport", { pseudo_path }, typed).then(() => `Removed ${pseudo_path}.`)
-                }
+                onConfirm={(typed) => change("removeExport", { pseudo_path }, { typed })}
               >
                 <p>Connected computers lose access. The files are kept.</p>
               </ConfirmDialog>

@@ -19,6 +19,7 @@ import {
 import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { withFullStop } from "#health/text.ts";
 import { call, finish, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton } from "../kit/button.tsx";
@@ -77,7 +78,7 @@ function Search(): VNode {
     setRecord(await searchChanges().catch((error: unknown) => unreadChanges(reasonOf(error))));
   };
   const found = joined(parts);
-  const stop = (id: string) => () => call("cancelJob", { id }, node).then(() => "Stopping the search.");
+  const stop = (id: string) => () => change("cancelJob", { id }, { on: node });
   return (
     <div class="stack">
       <Card

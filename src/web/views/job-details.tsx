@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { Job } from "#api/contract/jobs.ts";
-import { logNotes, logTitle, refusalOf } from "#features/cluster/jobs/job-text.ts";
+import { logNotes, logTitle } from "#features/cluster/jobs/job-text.ts";
+import { outcomeOfJob } from "#features/outcomes.ts";
 import { logDetailsOf, shownLogLines } from "#health/log-quote.ts";
 import { call, Refusal } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
@@ -90,7 +91,9 @@ function Reason({ id, node }: JobProps): VNode {
       {(found) => (
         <>
           <RefusalText
-            refusal={Refusal.reported(found.error ?? { code: "", message: refusalOf(found) ?? found.step })}
+            refusal={Refusal.reported(
+              found.error ?? { code: "", message: outcomeOfJob(found)?.text || found.step },
+            )}
             label="Error"
           />
           {shownLogLines(logDetailsOf(found.error?.data)).map((line) => (

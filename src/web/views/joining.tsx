@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { PendingNode } from "#api/contract/mesh-status.ts";
-import { call, finish } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton } from "../kit/button.tsx";
@@ -29,7 +30,7 @@ export function Fresh(): VNode {
     <Card title="Start a cluster">
       <Form
         submit="Start a cluster on this node"
-        onSubmit={async (_, report) => finish(await call("bootstrap", {}), report)}
+        onSubmit={(_, report) => change("bootstrap", {}, { report })}
       >
         <p class="quiet">
           Three nodes that discover each other form a cluster automatically. If you have only one or two
@@ -82,7 +83,7 @@ function Approve({ node: { id, name, fingerprint, windowOpen } }: { readonly nod
     <FormDialog
       title={`Approve ${name}`}
       submit="Approve"
-      onSubmit={() => call("approve", { nodes: [id] }).then(() => `Approved ${name}.`)}
+      onSubmit={() => change("approve", { nodes: [id] })}
     >
       <p>
         Every node has full control of the cluster and its data. Open the new node's web page, or run{" "}
@@ -104,7 +105,7 @@ function Deny({ node: { id, name } }: { readonly node: PendingNode }): VNode {
       title={`Deny ${name}`}
       submit="Deny"
       tone="danger"
-      onSubmit={() => call("deny", { node: id }).then(() => `Denied ${name}.`)}
+      onSubmit={() => change("deny", { node: id })}
     >
       <p>The node cannot join, and is no longer listed. You can undo this only in a terminal.</p>
     </FormDialog>

@@ -1,6 +1,7 @@
 import { Archive, Bell, FolderOpen, HardDrive, type IconNode, LockKeyhole } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
@@ -74,12 +75,7 @@ export function NextSteps(): VNode | null {
             title="Stop unknown machines from joining"
             text="Any new machine on this network can join and read all data."
           >
-            <ActionButton
-              label="Require approval"
-              run={() =>
-                call("setAdmission", { mode: "approve" }).then(() => "New nodes now wait for your approval.")
-              }
-            />
+            <ActionButton label="Require approval" run={() => change("setAdmission", { mode: "approve" })} />
           </Step>
         )}
       </ul>

@@ -1,10 +1,11 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
 import type { MemberRef } from "#health/condition.ts";
 import type { Remedy } from "#health/remedies.ts";
-import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
@@ -19,46 +20,24 @@ interface MemberProps {
   readonly member: MemberRef;
 }
 
-interface MaintenanceRequest {
-  readonly node: string;
-  readonly status: "maintenance" | "non-maintenance";
-  readonly dry_run?: boolean;
-}
-
-/** The job succeeds even if one of its steps fails, so this throws the error of that step. */
-async function runMaintenance(
-  request: MaintenanceRequest,
-  report: Report,
-  name: string,
-): Promise<MaintenanceReport> {
-  const { result: outcome } = await finish(await call("maintenance", request), report);
-  if (outcome.done) return outcome;
-  const reason = outcome.steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
-  throw new Refusal(
-    "MAINTENANCE_FAILED",
-    `Maintenance of ${name} cannot ${request.status === "maintenance" ? "start" : "end"}: ${reason}`,
-  );
-}
-
-export async function endMaintenance({ id, name }: MemberRef, report: Report): Promise<string> {
-  await runMaintenance({ node: id, status: "non-maintenance" }, report, name);
-  return `${name} is back in service.`;
+export function endMaintenance({ id }: MemberRef, report: Report): Promise<Outcome> {
+  return change("maintenance", { node: id, status: "non-maintenance" }, { report });
 }
 
 export function StartMaintenance({ member: { id, name } }: MemberProps): VNode {
   const request = { node: id, status: "maintenance" } as const;
   // Each dry run is a job, so it is rarely repeated. The real run checks again.
-  const plan = useAnswer(() => runMaintenance({ ...request, dry_run: true }, () => undefined, name), 600);
+  const plan = useAnswer(
+    async () => (await change("maintenance", { ...request, dry_run: true })).result,
+    600,
+  );
   return (
     <ConfirmDialog
       title={`Start maintenance of ${name}`}
       submit="Start maintenance"
       phrase={null}
       ready={plan.value !== undefined && !plan.refusal}
-      onConfirm={async (_, report) => {
-        await runMaintenance(request, report, name);
-        return `You can now restart ${name} or switch it off. End the maintenance when the node is back.`;
-      }}
+      onConfirm={(_, report) => change("maintenance", request, { report })}
     >
       <p class="quiet">
         The other nodes take over, and the cluster waits for {name} instead of moving its data. You can then
@@ -87,9 +66,9 @@ export function TakeBack({ member: { id, name }, missing }: Remedy<"takeBack">["
       submit="Take back"
       phrase={confirmationOf("takeBack", request)}
       onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("takeBack", request, typed), report);
-        for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
-        return `${name} is back in the cluster.`;
+        const outcome = await change("takeBack", request, { typed, report });
+        for (const warning of outcome.result.warnings) toast(labelled("Note", warning), "warning");
+        return outcome;
       }}
     >
       <p>
@@ -128,10 +107,10 @@ export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
       phrase={confirmationOf("removeMember", { ...request, node: name })}
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal && !isSelf && obstacle === null}
       onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("removeMember", request, typed), report);
-        const { warning } = result;
+        const outcome = await change("removeMember", request, { typed, report });
+        const { warning } = outcome.result;
         if (warning) toast(labelled("Note", warning), "warning");
-        return `Removed ${name} from the cluster.`;
+        return outcome;
       }}
     >
       <p class="quiet">

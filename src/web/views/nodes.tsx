@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import { naturally, serviceOrder } from "#cli/render/words.ts";
 import type { Incident } from "#features/monitoring/incidents/contract.ts";
-import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { ActionButton, DialogButton, Menu } from "../kit/button.tsx";
 import { Badge, Card, Facts, View } from "../kit/layout.tsx";
@@ -127,7 +127,7 @@ function NodeActions({ member }: { readonly member: MemberStatus }): VNode {
           <ActionButton
             label="Cancel the removal"
             icon={Undo2}
-            run={() => call("cancelRemoval", { node: id }).then(() => `${name} stays in the cluster.`)}
+            run={() => change("cancelRemoval", { node: id })}
           />
         ) : (
           <DialogButton label="Remove" icon={Trash2} tone="danger">

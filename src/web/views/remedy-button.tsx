@@ -1,17 +1,16 @@
 import type { VNode } from "preact";
+import type { Outcome } from "#api/contract/outcome.ts";
 import type { PlainAdvice } from "#api/contract/shape.ts";
 import { confirmationOf, type PageInput } from "#features/admin/page-server/page-calls.ts";
 import { scheduledTime } from "#features/storage/snapshots/scheduling/retention.ts";
 import type { ButtonKind, Remedy } from "#health/remedies.ts";
-import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
 import { useDialog } from "../kit/dialog.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Prose } from "../kit/layout.tsx";
-import { localTime } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { AddCopy } from "./add-copy.tsx";
 import { AbortUploads } from "./buckets/bucket-dialogs.tsx";
@@ -26,9 +25,7 @@ import { ShareUsage } from "./shares/share-usage.tsx";
 import { Restore } from "./snapshots/snapshots-files.tsx";
 import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
 import { ExpectMassChanges, ReleaseHolds } from "./snapshots/snapshots-release.tsx";
-import { cancelRollout, RebootNodes, RunUpdate, undoUpdate } from "./updates/rollout-dialogs.tsx";
-import { checkNow } from "./updates/update-offer.tsx";
-import { setHold } from "./updates/update-settings.tsx";
+import { RebootNodes, RunUpdate } from "./updates/rollout-dialogs.tsx";
 import { Upgrade } from "./updates/versions.tsx";
 
 /** What to do about an incident or a finding, with a button for each remedy that the page can carry out. */
@@ -56,9 +53,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
   if (button.view !== undefined) return <LinkButton {...look} href={linkTo(button.view)} onClick={close} />;
   const { kind, args } = button as unknown as Remedy<ButtonKind>;
   const opens = (dialog: VNode): VNode => <DialogButton {...look}>{dialog}</DialogButton>;
-  const sends = (request: () => Promise<unknown>, success: string): VNode => (
-    <ActionButton {...look} run={() => request().then(() => success)} />
-  );
+  const sends = (run: (report: Report) => Promise<Outcome>): VNode => <ActionButton {...look} run={run} />;
   switch (kind) {
     case "replaceDisk":
       return opens(<ReplaceDisk osd={args.osd} />);
@@ -69,16 +64,20 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "restartDisk":
       return <ActionButton {...look} run={(report) => runDisk("restartOsd", args.osd, report)} />;
     case "restartService":
-      return <ActionButton {...look} run={(report) => restartService(args, report)} />;
-    case "replaceVirtualIp":
-      return <ActionButton {...look} run={replaceVirtualIp} />;
-    case "adoptDisks":
-      return <ActionButton {...look} run={(report) => adoptDisks(args, report)} />;
-    case "acceptDisk":
-      return sends(
-        () => call("acceptDisk", { serial: args.serial }, args.member.id),
-        "Accepted the disk's values.",
+      // The daemon has named the service, and validates the name again.
+      return sends((report) =>
+        change(
+          "restartService",
+          { service: args.service as PageInput<"restartService">["service"] },
+          { on: args.member, report },
+        ),
       );
+    case "replaceVirtualIp":
+      return sends((report) => change("enableIngress", { vip: "auto" }, { report }));
+    case "adoptDisks":
+      return sends((report) => change("adoptDisks", {}, { on: args.member, report }));
+    case "acceptDisk":
+      return sends(() => change("acceptDisk", { serial: args.serial }, { on: args.member }));
     case "addCopy":
       return opens(<AddCopy />);
     case "addDisk":
@@ -90,10 +89,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "takeBack":
       return opens(<TakeBack {...args} />);
     case "cancelShutdown":
-      return sends(
-        async () => finish(await call("cancelShutdown", {}), () => undefined),
-        "The cluster is starting.",
-      );
+      return sends(() => change("cancelShutdown", {}));
     case "upgrade":
       return opens(<Upgrade />);
     case "runUpdate":
@@ -101,9 +97,9 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "repeatUpdate":
       return opens(<RunUpdate scope={args} />);
     case "checkForUpdate":
-      return <ActionButton {...look} run={checkNow} />;
+      return sends((report) => change("checkForUpdate", {}, { report }));
     case "unholdUpdates":
-      return <ActionButton {...look} run={() => setHold(false)} />;
+      return sends(() => change("setUpdatePolicy", { isHeld: false }));
     case "rebootCluster":
       return opens(<RebootNodes ifNeeded />);
     case "repeatReboot":
@@ -115,13 +111,13 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
         />,
       );
     case "undoUpdate":
-      return <ActionButton {...look} run={undoUpdate} />;
+      return sends((report) => change("undoUpdate", {}, { report }));
     case "cancelRollout":
-      return <ActionButton {...look} run={(report) => cancelRollout(report, "Dismissed the failure.")} />;
+      return sends((report) => change("cancelRollout", {}, { report }));
     case "useReserve":
       return opens(<UseReserve />);
     case "restoreReserve":
-      return sends(() => call("restoreFullRatio", {}), "Restored the reserve.");
+      return sends(() => change("restoreFullRatio", {}));
     case "releaseHolds":
       return opens(<ReleaseHolds target={args.name} />);
     case "releaseRemovedHolds":
@@ -155,7 +151,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "purgeSnapshots":
       return opens(<PurgeSnapshots />);
     case "acknowledgeCrashes":
-      return sends(() => call("archiveCrashes", {}), "Acknowledged the crash reports.");
+      return sends(() => change("archiveCrashes", {}));
     case "repairCopies":
       return opens(<RepairCopies />);
     case "explain":
@@ -167,7 +163,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "showJob":
       return <WhyItFailed id={args.id} node={args.member.id} />;
     case "dismissJob":
-      return sends(() => call("cancelJob", { id: args.id }, args.member.id), "Dismissed the failure.");
+      return sends(() => change("cancelJob", { id: args.id }, { on: args.member }));
     case "repeatImport":
       return opens(<RepeatImport name={args.name} node={args.member.id} />);
     case "showJobs":
@@ -183,39 +179,13 @@ function scheduled(name: string): { name: string; created_at: string } {
   return { name, created_at: new Date(scheduledTime(name) ?? 0).toISOString() };
 }
 
-async function restartService(
-  { service: name, member }: Remedy<"restartService">["args"],
-  report: Report,
-): Promise<string> {
-  // The daemon has named the service, and validates the name again.
-  const service = name as PageInput<"restartService">["service"];
-  await finish(await call("restartService", { service }, member.id), report, member.id);
-  return `Restarted the service on ${member.name}.`;
-}
-
-async function replaceVirtualIp(report: Report): Promise<string> {
-  const { result } = await finish(await call("enableIngress", { vip: "auto" }), report);
-  return `The virtual IP is now ${result.wanted?.vip?.split("/")[0]}.`;
-}
-
-async function adoptDisks({ member }: Remedy<"adoptDisks">["args"], report: Report): Promise<string> {
-  const { result } = await finish(await call("adoptDisks", {}, member.id), report, member.id);
-  const found = result.report;
-  const failed = found.find((disk) => disk.report === "Failure");
-  if (failed !== undefined) throw new Refusal("", failed.error);
-  return `Found ${counted(found.length, "disk")} of this cluster in ${member.name}.`;
-}
-
 function UseReserve(): VNode {
   return (
     <ConfirmDialog
       title="Allow deleting from the full cluster"
       submit="Allow for 30 minutes"
       phrase={confirmationOf("raiseFullRatio", {})}
-      onConfirm={async (typed) => {
-        const { until } = await callConfirmed("raiseFullRatio", { seconds: 1800 }, typed);
-        return `You can delete data until ${localTime(until)}.`;
-      }}
+      onConfirm={(typed) => change("raiseFullRatio", { seconds: 1800 }, { typed })}
     >
       <p>
         Deleting data needs a little free space, so this releases the disks' reserve for 30 minutes. Stop all
@@ -230,10 +200,7 @@ function RepairCopies(): VNode {
     <FormDialog
       title="Repair damaged copies"
       submit="Repair copies"
-      onSubmit={async () => {
-        const { groups } = await call("repairCopies", {});
-        return groups.length === 0 ? "No damaged copies are known." : "The repair has started.";
-      }}
+      onSubmit={() => change("repairCopies", {})}
     >
       <p>
         The cluster compares all copies of the affected data, and overwrites the damaged copies with intact

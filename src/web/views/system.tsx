@@ -4,7 +4,8 @@ import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { ShutdownReport } from "#features/cluster/shutdown/contract.ts";
 import { listed } from "#features/storage/capacity/words.ts";
 import { continueAt } from "../account/handover.ts";
-import { call, callConfirmed, finish } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { Button, DialogButton } from "../kit/button.tsx";
@@ -57,8 +58,12 @@ function ShutDown(): VNode {
       phrase={confirmationOf("shutDownCluster", {})}
       ready={plan.value !== undefined && !plan.refusal}
       onConfirm={async (typed, report, fields) => {
-        const job = await callConfirmed("shutDownCluster", { keep_power: fields.checked("keep") }, typed);
-        return <ShutDownResult report={(await finish(job, report)).result} />;
+        const { result } = await change(
+          "shutDownCluster",
+          { keep_power: fields.checked("keep") },
+          { typed, report },
+        );
+        return <ShutDownResult report={result} />;
       }}
     >
       <p class="quiet">All shares and buckets become unavailable. Your data stays on the disks.</p>

@@ -1,18 +1,17 @@
 import { FolderOpen, KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
 import type { VNode } from "preact";
-import { connectionsText } from "#features/access/users/connections-text.ts";
-import type { ChangedUser, UserRow } from "#features/access/users/contract.ts";
+import type { UserRow } from "#features/access/users/contract.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { grantText } from "#features/storage/share-volumes/rights.ts";
-import { call, callConfirmed, finish, Refusal } from "../api.ts";
+import { call, finish, Refusal } from "../api.ts";
+import { change } from "../change.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Field, type Fields } from "../kit/form.tsx";
-import { ConfirmDialog, FormDialog, type Outcome } from "../kit/form-dialog.tsx";
+import { ConfirmDialog, type Ending, FormDialog } from "../kit/form-dialog.tsx";
 import { Card, Empty, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
-import { useToast } from "../kit/toast.tsx";
 import { localTime } from "../model/words.ts";
 import { UserShares } from "./shares/share-access.tsx";
 
@@ -67,15 +66,14 @@ export function Users(): VNode {
 }
 
 function NewUser(): VNode {
-  const toast = useToast();
-  const add = async (fields: Fields, report: Report): Promise<Outcome> => {
+  const add = async (fields: Fields, report: Report): Promise<Ending> => {
     const groups = enteredGroups(fields);
     const request = { name: fields.text("name"), password: enteredPassword(fields) };
-    const user = await call("addUser", { ...request, ...(groups.length > 0 && { groups }) });
+    const outcome = await change("addUser", { ...request, ...(groups.length > 0 && { groups }) });
+    const user = outcome.result;
     if (user.home_job !== undefined) await finish(await call("job", { id: user.home_job }), report);
-    if (!user.shares?.length && !user.other_shares?.length) return success("Added", user);
-    toast(success("Added", user));
-    return <UserShares name={user.name} />;
+    if (!user.shares?.length && !user.other_shares?.length) return outcome;
+    return { ...outcome, next: <UserShares name={user.name} /> };
   };
   return (
     <FormDialog title="New user" submit="Add user" onSubmit={add}>
@@ -113,10 +111,7 @@ function HomeFolders(): VNode {
       <FormDialog
         title={label}
         submit={label}
-        onSubmit={async (_, report) => {
-          await finish(await call("setHomeFolders", { enabled }), report);
-          return enabled ? "Every user has a home folder." : "New users get no home folder.";
-        }}
+        onSubmit={(_, report) => change("setHomeFolders", { enabled }, { report })}
       >
         <p>{text}</p>
       </FormDialog>
@@ -153,10 +148,7 @@ function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRo
         <FormDialog
           title={`Change the password of ${name}`}
           submit="Change password"
-          onSubmit={async (fields) => {
-            const user = await call("setUserPassword", { name, password: enteredPassword(fields) });
-            return `Changed the password of ${name}. ${connectionsText(user)}`;
-          }}
+          onSubmit={async (fields) => change("setUserPassword", { name, password: enteredPassword(fields) })}
         >
           <PasswordFields />
         </FormDialog>
@@ -172,10 +164,7 @@ function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRo
             const entered = enteredGroups(fields);
             const added = entered.filter((group) => !groups.includes(group));
             const removed = groups.filter((group) => !entered.includes(group));
-            return success(
-              "Changed the groups of",
-              await call("setUserGroups", { name, add_groups: added, remove_groups: removed }),
-            );
+            return change("setUserGroups", { name, add_groups: added, remove_groups: removed });
           }}
         >
           <GroupsField groups={groups} />
@@ -186,7 +175,7 @@ function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRo
           title={`Remove the user ${name}`}
           submit="Remove user"
           phrase={confirmationOf("removeUser", { name })}
-          onConfirm={async (typed) => success("Removed", await callConfirmed("removeUser", { name }, typed))}
+          onConfirm={(typed) => change("removeUser", { name }, { typed })}
         >
           <p>
             {name} is signed out on every device, and loses access to all shares. The user's files are kept.
@@ -201,10 +190,6 @@ function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRo
       </DialogButton>
     </Menu>
   );
-}
-
-function success(verb: string, { name, applied }: ChangedUser): string {
-  return `${verb} ${name}.${applied ? "" : " The change is not in effect yet."}`;
 }
 
 export function PasswordFields(): VNode {

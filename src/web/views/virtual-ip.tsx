@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, finish } from "../api.ts";
+import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { type Answer, useAnswer } from "../hooks.ts";
 import { DialogButton } from "../kit/button.tsx";
@@ -92,12 +93,13 @@ function AddVirtualIp(): VNode {
       submit="Add virtual IP"
       ready={answer.value?.current === null}
       onSubmit={async (fields, report) => {
-        const { result } = await finish(
-          await call("enableIngress", { vip: answer.value?.dhcp ? "dhcp" : fields.text("vip") }),
-          report,
+        const outcome = await change(
+          "enableIngress",
+          { vip: answer.value?.dhcp ? "dhcp" : fields.text("vip") },
+          { report },
         );
-        for (const warning of result.warnings ?? []) toast(labelled("Note", warning), "warning");
-        return "Added the virtual IP.";
+        for (const warning of outcome.result.warnings ?? []) toast(labelled("Note", warning), "warning");
+        return outcome;
       }}
     >
       <p class="quiet">Computers that are connected to a share might have to reconnect at the new address.</p>
@@ -115,10 +117,7 @@ function LeaseVirtualIp({ address }: { readonly address: string }): VNode {
     <FormDialog
       title="Get the virtual IP from the router"
       submit="Ask the router"
-      onSubmit={async (_, report) => {
-        const { result } = await finish(await call("enableIngress", { vip: "dhcp" }), report);
-        return `The virtual IP is ${result.wanted?.vip?.split("/")[0]}.`;
-      }}
+      onSubmit={(_, report) => change("enableIngress", { vip: "dhcp" }, { report })}
     >
       <p class="quiet">
         The address then follows a new router by itself. If the router assigns another address than {address},

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { formatDuration } from "#ids/duration.ts";
 import { call } from "../api.ts";
+import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { type RunningJob, runningJobs } from "../jobs.ts";
@@ -126,9 +127,7 @@ function JobRow({ job: { id, kind, node, step, progress } }: { readonly job: Run
           <FormDialog
             title={`Stop: ${title}`}
             submit="Stop"
-            onSubmit={() =>
-              call("cancelJob", { id }, node).then(() => "The work stops at the next safe point.")
-            }
+            onSubmit={() => change("cancelJob", { id }, { on: node })}
           >
             <p>The work stops at the next safe point. Steps that have finished are not undone.</p>
           </FormDialog>

@@ -2,6 +2,7 @@ import { InvalidArgumentError } from "commander";
 import { type CliCommand, type CommandBuilder, command } from "#cli/command.ts";
 import type { Table } from "#cli/render/table.ts";
 import type { Session } from "#cli/session.ts";
+import { shortfallOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import type { ClientKind, ClientRow, Connection, ConnectRequest, Disconnection } from "./contract.ts";
 
@@ -44,6 +45,7 @@ const connect =
     const { fs, folder, mount, pool, image, size, narrow } = storage;
     const request = { kind, name, fs, folder, mount, pool, image, size, narrow, newer_key: newerKey };
     const connection = await session.client.connectClient(request);
+    session.conclude(shortfallOf("connectClient", connection));
     // Standard output carries only the script, so it can be piped to ssh.
     if (session.format === "table") session.tell(connection, introduction);
     await session.print(connection, scriptText);

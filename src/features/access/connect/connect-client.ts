@@ -138,6 +138,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
       ...(exposure === null ? [] : [`Warning: ${exposure}`]),
     ],
     script: setupScript({ ...record, fsid, key, endpoints, encryption, storageIds, ...volumes }),
+    ...(user !== undefined && isDeepStrictEqual(previous, record) && { unchanged: true }),
   };
 };
 

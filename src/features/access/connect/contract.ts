@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, text } from "#api/contract/shape.ts";
+import { flag, type Shape, text, unchangedFlag } from "#api/contract/shape.ts";
 
 export const clientKind = z.enum(["linux", "libvirt", "proxmox", "incus", "kubernetes"]);
 export type ClientKind = Shape<typeof clientKind>;
@@ -88,6 +88,7 @@ const connection = clientRow.extend({
   caps: z.record(z.string(), z.string()),
   notes: z.array(text).describe("what was created, and what the operator should know"),
   script: z.array(z.string()).describe("lines to paste into a shell on the client; they contain the key"),
+  unchanged: unchangedFlag,
 });
 export type Connection = Shape<typeof connection>;
 

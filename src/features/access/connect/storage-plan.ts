@@ -126,7 +126,10 @@ export function checkImageOwner(
 
 /** Other capabilities would cut the client off from storage that it may be using. */
 function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
-  const changed = storageOptions.find((one) => request[one] !== undefined && request[one] !== record[one]);
+  const addsImage = request.size !== undefined && record.image === null;
+  const changed =
+    storageOptions.find((one) => request[one] !== undefined && request[one] !== record[one]) ??
+    (addsImage ? "image" : undefined);
   if (request.kind === record.kind && changed === undefined) return;
   const difference =
     request.kind !== record.kind || changed === undefined

@@ -6,12 +6,13 @@ import type { Table } from "#cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
 import { leaseText } from "#cli/service-commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { hasStartedJob, shortfallOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { finishedObjects } from "./bucket-contents.ts";
 import { qualifiedName } from "./bucket-name.ts";
-import type { S3Bucket, S3BucketDetails } from "./contract.ts";
+import type { CreatedBucket, S3Bucket, S3BucketDetails } from "./contract.ts";
 import { versioningWarning } from "./versioning-warning.ts";
 
 const nameHelp = "bucket name; for a bucket of a tenant, write TENANT/NAME";
@@ -34,7 +35,10 @@ export const bucketCommands: CliCommand[] = [
         ? { set_up: true, vip: "vip" in options && options.vip === false ? ("none" as const) : undefined }
         : {};
       const reply = await client.createS3Bucket({ name, owner, ...setup });
-      const created = isFirst ? (await session.finish(reply as Job<S3Bucket>)).result : reply;
+      const created = hasStartedJob("createS3Bucket", reply)
+        ? (await session.finish(reply as Job<CreatedBucket>)).result
+        : reply;
+      session.conclude(shortfallOf("createS3Bucket", created));
       await print(
         { name, owner },
         (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`,

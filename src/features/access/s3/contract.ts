@@ -8,7 +8,7 @@ import {
   placementRequest,
   port,
 } from "#api/contract/services.ts";
-import { flag, nodeReference, type Shape, text } from "#api/contract/shape.ts";
+import { flag, nodeReference, type Shape, text, unchangedFlag } from "#api/contract/shape.ts";
 import { storageFields, storageSummary } from "#features/storage/pools/storage-contract.ts";
 import { ipAddress } from "#ids/address.ts";
 import { bucketName } from "./bucket-name.ts";
@@ -66,6 +66,8 @@ export const s3Bucket = z.object({
   unfinished_uploads: z.int().optional().describe("omitted if there are none"),
 });
 export type S3Bucket = Shape<typeof s3Bucket>;
+export const createdBucket = s3Bucket.extend({ unchanged: unchangedFlag });
+export type CreatedBucket = Shape<typeof createdBucket>;
 export const measuredUploads = z.object({
   count: z.int(),
   parts: z.int(),
@@ -215,7 +217,7 @@ export const s3Endpoints = {
           "with `set_up`, a cluster without any gateway leases a virtual IP if a DHCP server answers, unless this is `none`",
         ),
     }),
-    reply: z.union([s3Bucket, job]),
+    reply: z.union([createdBucket, job]),
   },
   s3Bucket: {
     summary: "A bucket with its size, versioning and quota",

@@ -1,5 +1,5 @@
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import type { S3Bucket } from "./contract.ts";
+import type { CreatedBucket, S3Bucket } from "./contract.ts";
 import type { S3Users } from "./s3-users.ts";
 import { keyOf, signedPut } from "./signed-put.ts";
 
@@ -11,13 +11,13 @@ export async function createBucket(
   users: Pick<S3Users, "get" | "buckets">,
   { name, owner }: Pick<S3Bucket, "name" | "owner">,
   signal: AbortSignal,
-): Promise<S3Bucket> {
+): Promise<CreatedBucket> {
   const user = await users.get(owner);
   const owned = async (): Promise<S3Bucket | undefined> =>
     (await users.buckets([`--uid=${owner}`])).find((one) => one.name === name);
   // A second PUT could reset the bucket's access rules.
   const existing = await owned();
-  if (existing !== undefined) return existing;
+  if (existing !== undefined) return { ...existing, unchanged: true };
   const key = keyOf(owner, user);
   const refusals: string[] = [];
   for (const endpoint of user.endpoints) {

@@ -10,7 +10,7 @@ import { assertPackages } from "#node/services/service-packages.ts";
 import { waitForService } from "#node/services/service-wait.ts";
 import { retryWhile } from "#process/wait-until.ts";
 import { defaultGatewayCount, startBucketGateways } from "./bucket-gateways.ts";
-import { enableGatewayRequest, type S3Bucket, s3Bucket } from "./contract.ts";
+import { type CreatedBucket, createdBucket, enableGatewayRequest } from "./contract.ts";
 import { bucketTaken, createBucket } from "./create-bucket.ts";
 import { findBucket } from "./find-bucket.ts";
 import { s3Kind } from "./kind.ts";
@@ -45,7 +45,7 @@ export async function checkBucketSetup(
 export const setUpBucketJob = defineJob({
   kind: "s3.bucket.create",
   request: bucketSetup,
-  result: s3Bucket,
+  result: createdBucket,
   memory: setupMemory,
   needs: "ceph",
   run: async (request, work) => {
@@ -65,7 +65,7 @@ export async function createWithOwner(
   users: Pick<S3Users, "list" | "create" | "remove" | "get" | "buckets">,
   request: BucketSetup,
   { memory, remember, signal }: Pick<MemberWork, "signal"> & Remembers<z.infer<typeof setupMemory>>,
-): Promise<S3Bucket> {
+): Promise<CreatedBucket> {
   const { owner } = request;
   const isMissing = !(await users.list()).some(({ name }) => name === owner);
   let isNewOwner = memory?.isNewOwner ?? isMissing;
@@ -79,11 +79,13 @@ export async function createWithOwner(
   }
   try {
     // A job that resumes after a reboot can run before the gateway listens.
-    return await retryWhile(
+    const { unchanged, ...bucket } = await retryWhile(
       (error) => memory !== null && isMicrocephError(error, "SERVICE_REFUSED"),
       () => createBucket(users, request, signal),
       { deadlineMs: gatewayStartTimeoutMs, intervalMs: 2_000, signal },
     );
+    // A job that resumes may find the bucket that it has created itself.
+    return { ...bucket, ...(unchanged && memory === null && { unchanged }) };
   } catch (error) {
     // Ceph refuses to remove an owner who has a bucket after all.
     if (isNewOwner && !signal.aborted)

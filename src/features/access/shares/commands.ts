@@ -5,6 +5,7 @@ import { collect, confirmOption, truth } from "#cli/option-values.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { unconfirmedText } from "#features/access/smb/unconfirmed-text.ts";
+import { shortfallOf } from "#features/outcomes.ts";
 import { erasureOption } from "#features/storage/pools/storage-options.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { formatDuration } from "#ids/duration.ts";
@@ -268,8 +269,13 @@ function lifetime(text: string): number {
   return text === "none" ? 0 : parseDuration(text);
 }
 
-async function showChanged({ client, finish, print, tell }: Session, job: Job<ShareChange>): Promise<void> {
-  const { name, applied } = (await finish(job)).result;
+async function showChanged(
+  { client, conclude, finish, print, tell }: Session,
+  job: Job<ShareChange>,
+): Promise<void> {
+  const { result } = await finish(job);
+  const { name, applied } = result;
+  if (result.unchanged) conclude(shortfallOf("createShare", { ...result, applied: true }));
   await print(client.share({ name }), shareText);
   if (!applied) tell(unconfirmedText, () => unconfirmedText);
 }

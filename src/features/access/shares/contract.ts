@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { job } from "#api/contract/jobs.ts";
-import { flag, type Shape, text, time } from "#api/contract/shape.ts";
+import { flag, type Shape, text, time, unchangedFlag } from "#api/contract/shape.ts";
 import { virtualIpChoice } from "#features/access/ingress/contract.ts";
 import { nfsSquash, typedNfsClient } from "#features/access/nfs/names.ts";
 import { grant, newUser } from "#features/access/users/contract.ts";
@@ -279,6 +279,7 @@ const shareChange = z.object({
   name: z.string(),
   /** False if the SMB gateway has not confirmed the change yet. */
   applied: z.boolean(),
+  unchanged: unchangedFlag,
 });
 export type ShareChange = Shape<typeof shareChange>;
 

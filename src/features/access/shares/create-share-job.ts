@@ -1,5 +1,6 @@
 import { json } from "#api/contract/shape.ts";
 import { discardPendingUser } from "#features/access/users/pending-user.ts";
+import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { defineJob } from "#node/define-job.ts";
 import { shareEndpoints } from "./contract.ts";
 import { createHomesJob } from "./home-folders.ts";
@@ -15,7 +16,12 @@ export const createShareJob = defineJob({
   needs: "ceph",
   run: async (request, work) => {
     const { newUser } = request;
-    if (newUser === undefined) return runCreation(request, work);
+    // A job that resumes may find the share that it has created itself.
+    const exists =
+      !work.isResumed && findShare(work.cluster.document.view().services, request.name) !== undefined;
+    if (!exists && !work.isResumed) work.remember({ isNew: true });
+    if (newUser === undefined)
+      return { ...(await runCreation(request, work)), ...(exists && { unchanged: true as const }) };
     const created = await runCreation(request, work).catch(async (error: unknown) => {
       // A daemon that stops needs the pending user when it resumes the job.
       if (!work.signal.aborted) await discardPendingUser(newUser, work).catch(() => undefined);

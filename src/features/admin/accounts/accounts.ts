@@ -2,8 +2,10 @@ import { messageOf } from "#errors/microceph-error.ts";
 import { Certificates } from "#features/cluster/certificates/certificates.ts";
 import { discoveredNodes } from "#node/discovered-nodes.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
+import { formatFor } from "#version/formats.ts";
 import { Activity } from "./activity.ts";
 import { pageSecrets } from "./collection.ts";
 import type { SharedState } from "./state.ts";
@@ -25,6 +27,7 @@ export class Accounts implements Resident {
       nodeName: (target) => this.nodeName(target),
       waitForOwnJob: (id) => node.jobs.wait(id, jobWaitMs),
       now: () => node.now(),
+      storesEndings: () => node.cluster === null || formatOf(node.cluster) >= formatFor.historyEndings,
     });
     this.replica.onChange(() => void this.follow());
     node.resident(Certificates).recordChange = (route) => this.activity.recordCommand(route, {});

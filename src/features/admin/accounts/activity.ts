@@ -1,41 +1,38 @@
 import { randomUUID } from "node:crypto";
 import type { Job } from "#api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { changed, type Outcome, type OutcomeKind, outcomeOfRequestError } from "#api/contract/outcome.ts";
+import { codedError } from "#api/envelopes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import {
+  type ChangeName,
+  type ChangeResult,
+  changeNames,
+  hasStartedJob,
+  outcomeOfJob,
+  shortfallOf,
+} from "#features/outcomes.ts";
 import { isPeerId } from "#ids/ids.ts";
-import { fieldsOf, type Json } from "#ids/json.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
+import { actionOf, reasonOf, subjectOf, withNodeName } from "./activity-text.ts";
 import type { ActivityRow } from "./contract.ts";
 import type { ActivityEntry, SharedState } from "./state.ts";
 
 /** Stands in for the account's name where there is no account. Names cannot contain parentheses. */
-export const actors = { link: "(sign-in link)", terminal: "(terminal)" } as const;
+export const actors = { link: "(sign-in link)", terminal: "(terminal)", shareUser: "(share user)" } as const;
 
-/** Only these fields are recorded, so a password or a URL never reaches the history. */
-const subjectFields = [
-  "name",
-  "node",
-  "nodes",
-  "osdid",
-  "path",
-  "bucket",
-  "user",
-  "pseudo_path",
-  "target",
-  "source",
-  "sources",
-  "snapshot",
-  "mode",
-  "status",
-  "vip",
-];
-const discardingFields = ["wipe", "delete_files", "purge_data"];
 /** The `path` of these routes names a user's file. */
 const fileRoutes = ["restoreSnapshot", "restoreBackup"];
-const maxSubjectLength = 100;
-/** After these errors the operation may still be running. */
-const uncertainCodes = ["DEADLINE_EXCEEDED", "PEER_UNREACHABLE", "DAEMON_NOT_RUNNING", "CANCELLED"];
+/** Version 0.4.0 knows only these outcomes. */
+const coarseOutcomes: Readonly<Record<OutcomeKind, ActivityEntry["outcome"]>> = {
+  changed: "done",
+  unchanged: "done",
+  partial: "done",
+  failed: "failed",
+  cancelled: "failed",
+  unknown: "requested",
+};
 
-export type JobState = Pick<Job, "state" | "result">;
+export type JobState = Pick<Job, "kind" | "state" | "result" | "error">;
 
 export interface ActivityDeps {
   readonly replica: Pick<Replica<SharedState>, "state" | "note">;
@@ -44,6 +41,8 @@ export interface ActivityDeps {
   /** Resolves when this node's job has ended, or after a while. Undefined if the job is another node's. */
   readonly waitForOwnJob: (id: string) => Promise<JobState | undefined>;
   readonly now: () => number;
+  /** False while a member may run a version that drops the `ending` of an entry. */
+  readonly storesEndings: () => boolean;
 }
 
 /** A request that an account has made on the web page. */
@@ -72,7 +71,7 @@ export class Activity {
   /** The newest entries, oldest first. */
   list(limit: number): ActivityRow[] {
     const entries = this.#deps.replica.state.activity.slice(-limit);
-    return entries.map(({ at, account, action, subject, node, outcome, job }) => ({
+    return entries.map(({ at, account, action, subject, node, outcome, job, ending }) => ({
       at: new Date(at).toISOString(),
       account,
       action,
@@ -80,6 +79,7 @@ export class Activity {
       subject: isPeerId(subject) ? this.#deps.nodeName(subject) : subject,
       node,
       outcome,
+      ...(ending && { ending }),
       ...(job !== null && { job }),
     }));
   }
@@ -94,6 +94,19 @@ export class Activity {
     this.record({ kind: "change", ...described, outcome: "done" });
   }
 
+  /** Records that a user of shares has changed their own password, or has tried to. */
+  recordSharePassword(user: string, address: string, outcome: Outcome): void {
+    // Strangers can cause failures, which must not push changes out of the history.
+    const kind = outcome.kind === "failed" || outcome.kind === "unknown" ? "sign-in" : "change";
+    const described = {
+      account: actors.shareUser,
+      action: "change own password",
+      subject: `${user} from ${address}`,
+    };
+    const entry = this.#entry({ kind, ...described, outcome: "requested" }, randomUUID());
+    void this.#end(entry, outcome);
+  }
+
   recordSignIn(account: string, address: string, outcome: "done" | "failed"): void {
     this.record({ kind: "sign-in", account, action: "sign in", subject: `from ${address}`, outcome });
   }
@@ -102,7 +115,11 @@ export class Activity {
    * Records a change before it starts, because it may take this host down, and again with its outcome. A browser resends
    * a request whose connection broke, so an ID that is already recorded throws REQUEST_REPEATED.
    */
-  async run<Reply>(account: string, call: RecordedCall, work: () => Promise<Reply>): Promise<Reply> {
+  async run<Reply>(
+    account: string,
+    call: RecordedCall & { readonly name: ChangeName },
+    work: () => Promise<Reply>,
+  ): Promise<Reply> {
     const { replica } = this.#deps;
     const { id = randomUUID(), name, input, target } = call;
     const isPlan = name === "importShare" && input.consent !== true;
@@ -114,23 +131,26 @@ export class Activity {
     const recorded = fileRoutes.includes(name) ? { ...input, path: undefined } : input;
     const described = {
       account,
-      action: actionOf(name),
+      action: actionOf(name, input),
       subject: subjectOf(withNodeName(recorded, this.#deps.nodeName)),
     };
     const entry = this.#entry({ kind: "change", ...described, outcome: "requested" }, id, target);
     await replica.note({ activity: [entry] });
-    try {
-      const reply = await work();
-      const progress = isJob(reply)
-        ? { outcome: "started" as const, job: reply.id }
-        : { outcome: outcomeOf(reply) };
-      void replica.note({ activity: [{ ...entry, ...progress }] });
-      return reply;
-    } catch (error) {
-      const isUncertain = isMicrocephError(error) && uncertainCodes.includes(error.code);
-      if (!isUncertain) void replica.note({ activity: [{ ...entry, outcome: "failed" }] });
+    const reply = await work().catch((error: unknown) => {
+      void this.#end(entry, outcomeOfRequestError(codedError(error)), input);
       throw error;
+    });
+    if (hasStartedJob(name, reply)) {
+      void replica.note({ activity: [{ ...entry, outcome: "started", job: reply.id }] });
+    } else {
+      const subject = name === "cancelJob" ? (reply as Job).kind.replace(/[.-]/g, " ") : entry.subject;
+      void this.#end(
+        { ...entry, subject },
+        shortfallOf(name, reply as ChangeResult<ChangeName>) ?? changed(""),
+        input,
+      );
     }
+    return reply;
   }
 
   /**
@@ -143,11 +163,17 @@ export class Activity {
       if (entry.outcome !== "started" || entry.job === null || this.#awaited.has(entry.id)) return;
       this.#awaited.add(entry.id);
       const job = await waitForOwnJob(entry.job).finally(() => this.#awaited.delete(entry.id));
-      if (job === undefined || job.state === "running") return;
-      const outcome = job.state === "success" ? outcomeOf(job.result) : "failed";
-      await replica.note({ activity: [{ ...entry, outcome }] });
+      const route = changeNames.find((name) => actionOf(name) === entry.action);
+      const outcome = job && outcomeOfJob(job, route);
+      if (outcome) await this.#end(entry, outcome);
     });
     await Promise.all(waits);
+  }
+
+  #end(entry: ActivityEntry, { kind, text }: Outcome, input: RecordedCall["input"] = {}): Promise<void> {
+    const ending = { kind, ...(kind !== "changed" && { reason: reasonOf(text, input) }) };
+    const ended = { ...entry, outcome: coarseOutcomes[kind], ...(this.#deps.storesEndings() && { ending }) };
+    return this.#deps.replica.note({ activity: [ended] });
   }
 
   #entry(described: Described, id: string, target?: string): ActivityEntry {
@@ -159,43 +185,4 @@ export class Activity {
       job: null,
     };
   }
-}
-
-/** A route's name in words: `createS3Bucket` becomes "create S3 bucket". */
-export function actionOf(route: string): string {
-  const words = route.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-  return words.replace(/\b(?:s3|nfs|smb)\b/g, (word) => word.toUpperCase()).replace(/\bosd\b/, "disk");
-}
-
-/** A request's input as a person reads it, with a node's name in place of its ID. */
-export function withNodeName(
-  input: RecordedCall["input"],
-  nodeName: (id: string) => string,
-): RecordedCall["input"] {
-  const named = (value: unknown): unknown => (isPeerId(value) ? nodeName(value) : value);
-  return {
-    ...input,
-    node: named(input.node),
-    ...(Array.isArray(input.nodes) && { nodes: input.nodes.map(named) }),
-  };
-}
-
-export function subjectOf(input: Readonly<Record<string, unknown>>): string {
-  const values = subjectFields.flatMap((field) => input[field] ?? []);
-  const role = typeof input.role === "string" ? ` as ${input.role}` : "";
-  const { name: user } = fieldsOf((input.new_user ?? null) as Json);
-  const newUser = typeof user === "string" ? ` with the new user ${user}` : "";
-  const text = values.filter((value) => typeof value !== "object").join(" ") + role + newUser;
-  const note = discardingFields.some((field) => input[field] === true) ? " (discarding data)" : "";
-  return text.slice(0, maxSubjectLength).replace(/[\p{Cc}\p{Cs}]/gu, " ") + note;
-}
-
-/** A request that handles several channels or disks succeeds, and reports an error for each one that failed. */
-function outcomeOf(result: unknown): "done" | "failed" {
-  const rows = Array.isArray(result) ? result : fieldsOf(result as Json).report;
-  return Array.isArray(rows) && rows.some((row) => fieldsOf(row).error) ? "failed" : "done";
-}
-
-function isJob(reply: unknown): reply is Job {
-  return typeof reply === "object" && reply !== null && "progress" in reply && "step" in reply;
 }

@@ -1,3 +1,4 @@
+import { outcomeNames } from "#api/contract/outcome.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { numberFromOne } from "#cli/option-values.ts";
 import { line, moment } from "#cli/render/words.ts";
@@ -78,11 +79,13 @@ export const commands: CliCommand[] = [
     .list(({ client, print }, { limit }) =>
       print(client.activity({ limit }), (entries) => ({
         header: ["TIME", "ACCOUNT", "ACTION", "OUTCOME", "NODE"],
-        rows: entries.map(({ at, account, action, subject, outcome, node }) => [
+        rows: entries.map(({ at, account, action, subject, outcome, ending, node }) => [
           moment(at),
           account,
           `${action} ${subject}`.trim(),
-          outcome,
+          ending?.reason === undefined
+            ? outcome
+            : `${outcomeNames[ending.kind].toLowerCase()}: ${ending.reason}`,
           node,
         ]),
       })),

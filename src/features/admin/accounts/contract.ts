@@ -4,7 +4,7 @@ import { json, name, type Shape, time } from "#api/contract/shape.ts";
 import { recordedChange } from "#features/cluster/certificates/contract.ts";
 import { userName } from "#features/storage/share-volumes/user-names.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
-import { outcome, role } from "./state.ts";
+import { ending, outcome, role } from "./state.ts";
 
 export const accountPassword = z
   .string()
@@ -30,11 +30,12 @@ const accountParams = z.strictObject({ name: userName });
 
 const activityRow = z.object({
   at: time,
-  account: name.describe("an account's name, `(sign-in link)` or `(terminal)`"),
+  account: name.describe("an account's name, `(sign-in link)`, `(terminal)` or `(share user)`"),
   action: name,
   subject: z.string().describe("what the action applied to"),
   node: name.describe("the member that handled the request"),
   outcome: outcome.describe("`requested`: no reply arrived; `started`: a job has not reported its end"),
+  ending: ending.optional().describe("the exact outcome, and the reason unless that is `changed`"),
   job: z.string().optional().describe("the job on `node` that the request has started"),
 });
 export type ActivityRow = Shape<typeof activityRow>;

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
+import { outcomeKinds } from "#api/contract/outcome.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { certificateState, mergeCertificates } from "#features/cluster/certificates/state.ts";
 import { canonicalJson } from "#ids/canonical-json.ts";
@@ -7,6 +8,8 @@ import { greater, newer, unite } from "#state/secret-store/merging.ts";
 
 /** Changes and sign-ins have separate limits, so that failed sign-ins cannot push changes out of the history. */
 export const stateLimits = { changes: 1000, signIns: 200, signOuts: 32 } as const;
+
+export const maxReasonLength = 400;
 
 const id = z.string().regex(/^[\w-]{1,64}$/);
 const milliseconds = z.int().min(0);
@@ -19,6 +22,12 @@ export const role = z.enum(["administrator", "viewer"]);
 export type Role = Shape<typeof role>;
 /** A later outcome in this list replaces an earlier one. */
 export const outcome = z.enum(["requested", "started", "done", "failed"]);
+
+/** The exact outcome, which only administrators may read in full. An entry of version 0.4.0 lacks it. */
+export const ending = z.object({
+  kind: z.enum(outcomeKinds),
+  reason: z.string().max(maxReasonLength).exactOptional(),
+});
 
 const account = z.object({
   id,
@@ -45,6 +54,7 @@ const activityEntry = z.object({
   outcome,
   /** The ID of the job that the request has started, if any. */
   job: id.nullable().default(null),
+  ending: ending.exactOptional(),
 });
 export type ActivityEntry = Shape<typeof activityEntry>;
 
@@ -99,7 +109,9 @@ function mergeAccount(a: Account, b: Account): Account {
 
 function mergeActivity(entries: readonly ActivityEntry[]): ActivityEntry[] {
   const finished = (a: ActivityEntry, b: ActivityEntry): ActivityEntry => {
-    const lead = outcome.options.indexOf(a.outcome) - outcome.options.indexOf(b.outcome);
+    const lead =
+      outcome.options.indexOf(a.outcome) - outcome.options.indexOf(b.outcome) ||
+      Number("ending" in a) - Number("ending" in b);
     if (lead === 0) return greater(a, b);
     return lead > 0 ? a : b;
   };

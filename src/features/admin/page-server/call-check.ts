@@ -1,7 +1,8 @@
 import { z } from "zod";
 import { nodeReference } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { type RecordedCall, withNodeName } from "#features/admin/accounts/activity.ts";
+import type { RecordedCall } from "#features/admin/accounts/activity.ts";
+import { withNodeName } from "#features/admin/accounts/activity-text.ts";
 import type { Role } from "#features/admin/accounts/state.ts";
 import { routes } from "#features/routes.ts";
 import type { CallRule } from "./call-rule.ts";

@@ -33,6 +33,6 @@ export function adminView<const Field extends string = never>(...fields: Field[]
 export function change<const Field extends string = never>(
   fields: readonly Field[],
   conditions: Conditions<NoInfer<Field>> = {},
-): CallRule<NoInfer<Field>> {
+): CallRule<NoInfer<Field>> & { readonly changes: true } {
   return { role: "administrator", changes: true, fields, ...conditions };
 }

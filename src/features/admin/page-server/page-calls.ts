@@ -318,6 +318,14 @@ export const pageCalls = {
 } satisfies { readonly [Name in RouteName]?: CallRule<string & keyof DraftOf<Endpoints[Name]>> };
 
 export type PageCall = keyof typeof pageCalls;
+/** The calls that change something. Each needs a rule in `features/outcomes.ts`. */
+export type PageChange = {
+  [Name in PageCall]: (typeof pageCalls)[Name]["changes"] extends true ? Name : never;
+}[PageCall];
+
+export function isPageChange(name: PageCall): name is PageChange {
+  return pageCalls[name].changes;
+}
 
 /**
  * A route's input as the page may send it. The other fields are `never` instead of absent, because the compiler looks

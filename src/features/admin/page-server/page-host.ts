@@ -1,10 +1,13 @@
 import { randomUUID, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { ApiClient } from "#api/client.ts";
+import { changed, type Outcome, outcomeOfRequestError, partial } from "#api/contract/outcome.ts";
+import { codedError } from "#api/envelopes.ts";
 import { Exclusive } from "#ceph/disks/exclusive.ts";
 import type { CertificatePair } from "#control/services/given-certificate.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { Announcer } from "#features/access/lan-name/announcer.ts";
+import { accountsOf } from "#features/access/users/accounts.ts";
 import type { SessionDeps } from "#features/admin/accounts/account-sessions.ts";
 import { Accounts } from "#features/admin/accounts/accounts.ts";
 import { actors } from "#features/admin/accounts/activity.ts";
@@ -22,9 +25,10 @@ import type { CheckedCall } from "./call-check.ts";
 import { endSession, hasEnded, lastRevocation } from "./ended-sessions.ts";
 import { Logins, linkRefused } from "./logins.ts";
 import { memberPages } from "./page-addresses.ts";
-import { pageCalls } from "./page-calls.ts";
+import { isPageChange } from "./page-calls.ts";
 import { type PageServer, type PageServerDeps, servePage } from "./page-server.ts";
 import { hasClusterSpec, pageSpecOf, publishLocalSpec, putPageSpec } from "./page-spec.ts";
+import type { PasswordChange } from "./share-password.ts";
 
 const defaultPort = 7445;
 
@@ -182,16 +186,35 @@ export class PageHost implements Resident {
       authority: () => this.#accounts.replica.state.authority?.certificate ?? null,
       nodeName: (id) => this.#accounts.nodeName(id),
       call: (call, account) => this.#call(call, account),
-      changeSharePassword: (request) => this.api.changeUserPassword(request),
+      changeSharePassword: (request, address) => this.#changeSharePassword(request, address),
     };
+  }
+
+  async #changeSharePassword(
+    request: PasswordChange,
+    address: string,
+  ): Promise<{ readonly applied: boolean }> {
+    const record = (outcome: Outcome): void =>
+      this.#accounts.activity.recordSharePassword(request.name, address, outcome);
+    try {
+      const reply = await this.api.changeUserPassword(request);
+      record(reply.applied ? changed("") : partial("The change is not in effect yet."));
+      return reply;
+    } catch (error) {
+      const { cluster } = this.#node;
+      const users = cluster === null ? [] : accountsOf(cluster.document.view().services);
+      // A name without a user is not recorded, because people type their password into the wrong field.
+      if (users.some(({ name }) => name === request.name)) record(outcomeOfRequestError(codedError(error)));
+      throw error;
+    }
   }
 
   #call(call: CheckedCall, account: string): Promise<unknown> {
     const { name, input, target } = call;
     // The API validates the input against its contract.
     const send = (fields: object): Promise<unknown> => this.api.withTarget(target)[name](fields as never);
-    if (!pageCalls[name].changes) return send(input);
-    return this.#accounts.activity.run(account, call, () =>
+    if (!isPageChange(name)) return send(input);
+    return this.#accounts.activity.run(account, { ...call, name }, () =>
       send(name in accountRoutes || name in certificateRoutes ? { ...input, recorded: true } : input),
     );
   }

@@ -58,7 +58,10 @@ export interface PageServerDeps extends SessionRouteDeps {
   readonly nodeName: (id: string) => string;
   /** `account` is the name under which the history records a change. */
   readonly call: (call: CheckedCall, account: string) => Promise<unknown>;
-  readonly changeSharePassword: (request: PasswordChange) => Promise<{ readonly applied: boolean }>;
+  readonly changeSharePassword: (
+    request: PasswordChange,
+    address: string,
+  ) => Promise<{ readonly applied: boolean }>;
 }
 
 export interface PageServer {

@@ -24,7 +24,7 @@ const shownCodes = ["PASSWORD_WRONG", "PASSWORD_UNCONFIRMED", "USAGE"] as const;
 /** Lets the users of shares change their own password. They have no session, so the current password authorises them. */
 export function addSharePasswordRoute(
   app: FastifyInstance,
-  change: (request: PasswordChange) => Promise<{ readonly applied: boolean }>,
+  change: (request: PasswordChange, address: string) => Promise<{ readonly applied: boolean }>,
 ): void {
   const now = (): number => performance.now();
   const [byAddress, total] = [new AttemptLimit(rates.address, now), new AttemptLimit(rates.everybody, now)];
@@ -39,7 +39,7 @@ export function addSharePasswordRoute(
     }
     byAddress.take(address);
     total.take("");
-    const { applied } = await change(body).catch((error: unknown) => {
+    const { applied } = await change(body, address).catch((error: unknown) => {
       if (shownCodes.some((code) => isMicrocephError(error, code))) throw error;
       // Other errors describe the cluster, which a stranger may not see.
       throw new MicrocephError("NOT_READY", "the password cannot be changed at the moment");

@@ -17,7 +17,8 @@ export function forViewer(call: PageCall, reply: unknown): unknown {
       : redacted(reply);
   // Several replies contain incidents, at different depths.
   return JSON.parse(JSON.stringify(shown ?? null), (key, value) => {
-    if (key === "logLines") return undefined;
+    // The reason of a failure in the history can quote a file name or a program's output.
+    if (key === "logLines" || (call === "activity" && key === "reason")) return undefined;
     if (typeof value === "string") return withoutLogQuotes(value);
     if (value?.code === massChange && value.severity) return withoutFolders(value);
     return value?.names_files && value.action ? withoutNames(value) : value;

@@ -1,12 +1,14 @@
 import type { ApiClient } from "#api/client.ts";
 import type { Job, JobLog } from "#api/contract/jobs.ts";
+import { outcomeNames } from "#api/contract/outcome.ts";
 import { type CliCommand, command, shortFormat } from "#cli/command.ts";
 import type { Table } from "#cli/render/table.ts";
 import { line, moment } from "#cli/render/words.ts";
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { outcomeOfJob } from "#features/outcomes.ts";
 import { logDetailsOf } from "#health/log-quote.ts";
-import { logNotes, logTitle, refusalOf } from "./job-text.ts";
+import { logNotes, logTitle } from "./job-text.ts";
 
 export const commands: CliCommand[] = [
   command("jobs", "Show and cancel long-running operations"),
@@ -33,7 +35,8 @@ export const commands: CliCommand[] = [
       const { client, id } = await locate(session, prefix, target);
       const found = await client.job({ id });
       await session.print(found.state === "running" ? await session.finish(found, client) : found, jobText);
-      if (session.format !== "table" || (found.error ?? refusalOf(found)) === undefined) return;
+      if (session.format !== "table" || (found.error === null && outcomeOfJob(found)?.kind !== "failed"))
+        return;
       await session
         .print(client.jobLog({ id }), logText)
         .catch((error: unknown) =>
@@ -100,16 +103,24 @@ async function locate(
 function jobTable(jobs: readonly Job[]): Table {
   return {
     header: ["ID", "KIND", "STATE", "STARTED", "STEP"],
-    rows: jobs.map(({ id, kind, state, createdAt, step, progress, error, result }) => [
-      ...[id.slice(0, 8), kind, state === "running" ? `${Math.round(progress)}%` : state],
-      ...[moment(createdAt), error?.message ?? refusalOf({ kind, result }) ?? step],
+    rows: jobs.map((job) => [
+      ...[job.id.slice(0, 8), job.kind, job.state === "running" ? `${Math.round(job.progress)}%` : job.state],
+      ...[moment(job.createdAt), job.error?.message ?? shortfallText(job) ?? job.step],
     ]),
     spare: ["STARTED"],
   };
 }
 
-function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }: Job): string {
-  const refusal = refusalOf({ kind, result });
+/** What a job that has succeeded has not achieved. */
+function shortfallText(job: Job): string | undefined {
+  const outcome = job.state === "success" ? outcomeOfJob(job) : undefined;
+  if (outcome === undefined || outcome.kind === "changed") return undefined;
+  return `${outcome.kind === "failed" ? "refused" : outcomeNames[outcome.kind].toLowerCase()}: ${outcome.text}`;
+}
+
+function jobText(job: Job): string {
+  const { id, kind, state, createdAt, updatedAt, step, result, error } = job;
+  const shortfall = shortfallText(job);
   const rows = [
     ["Job", id],
     ["Kind", kind],
@@ -119,7 +130,7 @@ function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }:
     ...(error === null ? [] : [["Error", `${error.message} [${error.code}]`]]),
     ...(logDetailsOf(error?.data).logLines ?? []).map((text) => ["Log", text]),
     ...(error?.hint === undefined ? [] : [["Advice", error.hint]]),
-    ...(refusal === undefined ? [] : [["Outcome", refusal]]),
+    ...(shortfall === undefined ? [] : [["Outcome", shortfall]]),
     ...(result === null ? [] : [["Result", JSON.stringify(result)]]),
   ];
   return rows.map(([name = "", value]) => line(`${name.padEnd(10)} ${value}`)).join("");

@@ -56,7 +56,9 @@ function failureOf({ kind, error }: JobRecord): Outcome["failure"] {
 /** An unattended failure lasts until the same work succeeds, even if a repetition fails while somebody watches. */
 export function outcomesOf(jobs: readonly JobRecord[], now: number): Outcome[] {
   const attempts = Map.groupBy(
-    jobs.filter(({ topic }) => topic !== undefined),
+    jobs
+      .filter(({ topic }) => topic !== undefined)
+      .map((one): JobRecord => (one.refusal ? { ...one, state: "failure", error: one.refusal } : one)),
     ({ kind, topic, request }) => `${kind} ${topic?.key ?? JSON.stringify(request)}`,
   );
   const outcomes = [...attempts.values()].flatMap((all): Outcome[] => {

@@ -4,6 +4,7 @@ import { outlookText } from "#cli/render/outlook.ts";
 import { warningLines } from "#cli/render/words.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { shortfallOf } from "#features/outcomes.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -77,6 +78,7 @@ async function run(
       data: { node: report.node, step: failed.name },
     });
   }
+  session.conclude(shortfallOf("maintenance", report, request));
 }
 
 /** As MicroCeph prints them. */

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { outlook } from "#api/contract/outlook.ts";
-import { flag, name, nodeReference, type Shape } from "#api/contract/shape.ts";
+import { flag, name, nodeReference, type Shape, unchangedFlag } from "#api/contract/shape.ts";
 
 /** MicroCeph's words and defaults. */
 export const maintenanceRequest = z.strictObject({
@@ -34,6 +34,11 @@ const maintenanceReport = z.object({
   warnings: z.array(z.string()),
   /** In a dry run: the pools while the member is off. */
   outlook: outlook.optional(),
+  offline: z
+    .literal(true)
+    .optional()
+    .describe("set if the member is offline after its maintenance has ended"),
+  unchanged: unchangedFlag,
 });
 export type MaintenanceReport = Shape<typeof maintenanceReport>;
 

@@ -69,10 +69,12 @@ export const maintenanceJob = defineJob({
   request: maintenanceParams.extend(maintenanceRequest.shape),
   result: maintenanceEndpoints.maintenance.result,
   needs: "member",
+  topic: ({ dry_run, check_only }) => (dry_run || check_only ? null : {}),
   run: async (request, tools): Promise<MaintenanceReport> => {
     const member = requestedMember(request, tools.cluster);
     const work = maintenanceOf(member, tools);
     const enter = request.status === "maintenance";
+    const wasMaintained = isMaintained(tools.cluster, member.handle);
     const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>
       check ? !request.ignore_check : !request.check_only,
     );
@@ -97,12 +99,16 @@ export const maintenanceJob = defineJob({
       refused ||= error !== "" && !(isOptional && request.force);
       if (refused && !request.dry_run) break;
     }
+    const hasLeft = !enter && !refused && !request.dry_run && !request.check_only;
+    const isOffline = !namedMembers(tools.cluster).some(({ id, alive }) => id === member.id && alive);
     return {
       node: member.name,
       done: !refused,
       steps: outcomes,
       warnings: enter ? [...maintenanceWarnings(tools.cluster, member), ...delays] : [],
       ...(request.dry_run && work.predicted),
+      ...(hasLeft && isOffline && { offline: true }),
+      ...(hasLeft && !wasMaintained && { unchanged: true }),
     };
   },
 });

@@ -4,6 +4,7 @@ import { confirmOption } from "#cli/option-values.ts";
 import { readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { shortfallOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import {
   addedText,
@@ -237,7 +238,10 @@ export const commands: CliCommand[] = [
           client.restoreRepository({ url: from ?? "", ...credentials, ...selection }),
         )
       : client.restoreBackup({ name: await chosenTarget(session, from, "--from "), ...selection });
-    await session.printResult(job, restoredText);
+    const { result } = await session.finish(await job);
+    await session.print(result, restoredText);
+    const outcome = shortfallOf("restoreBackup", result);
+    if (outcome?.kind === "failed") session.conclude(outcome);
   }),
 ];
 

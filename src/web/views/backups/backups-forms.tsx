@@ -1,9 +1,11 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { BackupTarget } from "#features/protection/backup/contract.ts";
 import { durationInWords, unitLasting } from "#ids/duration.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { shortRate } from "../../charts/format.ts";
 import { useStatus } from "../../context.ts";
 import type { Report } from "../../hooks.ts";
@@ -16,7 +18,6 @@ import { useDiskSelection } from "./backups-disk.tsx";
 import { SshKeyFields } from "./backups-sftp.tsx";
 
 type Kind = BackupTarget["kind"] | "disk";
-type Added = BackupTarget & { readonly created: boolean };
 
 const hourSeconds = 3600;
 const daySeconds = 24 * hourSeconds;
@@ -43,7 +44,7 @@ export function AddTarget(): VNode {
   const [kind, setKind] = useState<Kind>("disk");
   const { disk, wipe, fields: diskFields } = useDiskSelection(kind === "disk");
   const erasure = wipe ? { wipe, disk_id: disk?.id } : {};
-  const add = async (typed: string, report: Report, fields: Fields): Promise<string> => {
+  const add = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
     const [name, passphrase] = [fields.text("name"), fields.raw("passphrase")];
     if (passphrase !== fields.raw("repeated")) throw new Refusal("USAGE", "the two passphrases differ");
     if (!fields.checked("kept")) {
@@ -55,11 +56,10 @@ export function AddTarget(): VNode {
     report("checking the target");
     if (disk === undefined) {
       const request = { name, passphrase, ...locationOf(kind, fields) };
-      return addedText(await call("addBackupTarget", request, fields.text("node") || undefined));
+      return change("addBackupTarget", request, { on: fields.text("node") || undefined });
     }
     const request = { name, passphrase, path: disk.path, ...erasure };
-    const job = await callConfirmed("addBackupDisk", request, typed, disk.nodeId);
-    return addedText((await finish(job, report, disk.nodeId)).result);
+    return change("addBackupDisk", request, { typed, report, on: disk.nodeId });
   };
   return (
     <ConfirmDialog
@@ -103,11 +103,6 @@ export function AddTarget(): VNode {
       />
     </ConfirmDialog>
   );
-}
-
-function addedText(target: Added): string {
-  const { name, created } = target;
-  return `Added ${name}${created ? "" : ", which already contains backups"}. Schedule: ${planText(target)}.`;
 }
 
 function LocationFields({ kind }: { readonly kind: Kind }): VNode {
@@ -193,18 +188,17 @@ export function ChangePlan({ target }: { readonly target: BackupTarget }): VNode
   ]);
   const limitText =
     plan.limit_bytes === null ? "" : String(Number((plan.limit_bytes / mebibyte).toPrecision(3)));
-  const save = async (fields: Fields): Promise<string> => {
+  const save = async (fields: Fields): Promise<Outcome> => {
     const limit = fields.text("limit");
     if (Number.isNaN(Number(limit)))
       throw new Refusal("USAGE", "the speed limit must be a number, such as 2.5");
-    await call("setBackupPlan", {
+    return change("setBackupPlan", {
       name,
       every_seconds: Number(fields.text("every")) || null,
       at: shiftedClock(fields.text("at").padStart(5, "0"), -minutesAhead(target)),
       ...(limit !== limitText && { limit_bytes: Math.round(Number(limit) * mebibyte) || null }),
       ...(fields.checked("parts") && { layout: "parts" }),
     });
-    return `Saved the plan of ${name}.`;
   };
   return (
     <FormDialog title={`Plan of ${name}`} submit="Save plan" onSubmit={save}>
@@ -233,10 +227,8 @@ export function ChangePlan({ target }: { readonly target: BackupTarget }): VNode
 }
 
 export function ChangeRetention({ target: { name, plan } }: { readonly target: BackupTarget }): VNode {
-  const save = async (typed: string, _: Report, fields: Fields): Promise<string> => {
-    await callConfirmed("setBackupPlan", { name, keep: keepRuleOf(fields), confirmed: true }, typed);
-    return `Saved the plan of ${name}.`;
-  };
+  const save = (typed: string, _: Report, fields: Fields): Promise<Outcome> =>
+    change("setBackupPlan", { name, keep: keepRuleOf(fields), confirmed: true }, { typed });
   return (
     <ConfirmDialog
       title={`Backups to keep in ${name}`}

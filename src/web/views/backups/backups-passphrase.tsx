@@ -1,15 +1,17 @@
 import type { VNode } from "preact";
-import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Field, type Fields } from "../../kit/form.tsx";
-import { FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { type Ending, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice } from "../../kit/layout.tsx";
 
 /** Tests the owner's own copy of the passphrase of the backup target `name`. */
 export function TestPassphrase({ name }: { readonly name: string }): VNode {
-  const test = async (fields: Fields): Promise<Outcome> => {
+  const test = async (fields: Fields): Promise<Ending> => {
     const passphrase = fields.raw("passphrase");
-    const { other_disks: others } = await call("testBackupPassphrase", { name, passphrase });
+    const {
+      result: { other_disks: others },
+    } = await change("testBackupPassphrase", { name, passphrase });
     return (
       <Dialog
         title={others.length === 0 ? "The passphrase is correct" : "The passphrase fits only some disks"}

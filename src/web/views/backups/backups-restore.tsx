@@ -1,13 +1,15 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { outcomeNames } from "#api/contract/outcome.ts";
 import type { PageInput } from "#features/admin/page-server/page-calls.ts";
 import type { BackupContents } from "#features/protection/backup/contract.ts";
-import { call, finish, Refusal } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import { Choice, Field, type Fields, Select } from "../../kit/form.tsx";
-import { FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { type Ending, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice, Prose } from "../../kit/layout.tsx";
 import { localTime, size } from "../../model/words.ts";
 import { PathFields, rarelySeconds } from "./backups-files.tsx";
@@ -43,7 +45,7 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
   ].filter(({ source }) => kindOf(source) in kindNames);
   const [chosenSource, setSource] = useState<string>();
   const selected = sources.find(({ key }) => key === chosenSource) ?? sources[0];
-  const restore = (fields: Fields, report: Report): Promise<Outcome> => {
+  const restore = (fields: Fields, report: Report): Promise<Ending> => {
     const part = fields.raw("extent") === "part" ? { path: fields.raw("path") } : { as: fields.text("as") };
     return runRestore({ name, id: selected?.backup, sources: [selected?.source ?? ""], ...part }, report);
   };
@@ -85,13 +87,11 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
 }
 
 /** Returns the dialog with the result. */
-export async function runRestore(request: PageInput<"restoreBackup">, report: Report): Promise<Outcome> {
-  const { result } = await finish(await call("restoreBackup", request), report);
-  const { restored, skipped, omissions = [], access = [] } = result;
-  if (restored[0] === undefined)
-    throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
+export async function runRestore(request: PageInput<"restoreBackup">, report: Report): Promise<Ending> {
+  const outcome = await change("restoreBackup", request, { report });
+  const { restored, skipped, omissions = [], access = [] } = outcome.result;
   return (
-    <Dialog title="Restored">
+    <Dialog title={outcome.kind === "changed" ? "Restored" : outcomeNames[outcome.kind]}>
       {restored.map(({ to, at }) => (
         <Notice key={at} tone="ok">
           The restore has finished: <b>{titleOf(to)}</b>

@@ -1,7 +1,7 @@
 import { KeyRound } from "lucide";
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
-import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAction } from "../../hooks.ts";
 import { Button } from "../../kit/button.tsx";
 import { Copy } from "../../kit/copy.tsx";
@@ -14,7 +14,7 @@ export function SshKeyFields(): VNode {
   const action = useAction();
   const keyId = useId();
   const show = (): void =>
-    action.run(async () => setPublicKey((await call("createBackupKey", {})).public_key));
+    action.run(async () => setPublicKey((await change("createBackupKey", {})).result.public_key));
   return (
     <>
       <p>

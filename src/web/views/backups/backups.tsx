@@ -1,10 +1,12 @@
 import { Archive, ArchiveRestore, CalendarClock, KeyRound, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { BackupTarget, TargetDisk } from "#features/protection/backup/contract.ts";
 import { keepText } from "#features/storage/snapshots/keep-text.ts";
 import { withFullStop } from "#health/text.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useCanChange, useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../../kit/button.tsx";
@@ -153,14 +155,8 @@ function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
   const { name, running } = target;
   const node = useStatus().self.id;
   // The card shows the progress. The job is followed only to announce its result.
-  const backUp = async (): Promise<string> => {
-    await finish(await call("runBackup", { name }, node), () => undefined, node);
-    return `The backup to ${name} is complete.`;
-  };
-  const verify = async (): Promise<string> => {
-    await finish(await call("verifyBackup", { name }, node), () => undefined, node);
-    return `The backups in ${name} have passed the check.`;
-  };
+  const backUp = (): Promise<Outcome> => change("runBackup", { name }, { on: node });
+  const verify = (): Promise<Outcome> => change("verifyBackup", { name }, { on: node });
   return (
     <>
       {running === null && (
@@ -202,8 +198,7 @@ function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
 function Running({ operation, node, job: id, since }: NonNullable<BackupTarget["running"]>): VNode {
   const { value: job, refusal } = useAnswer(() => call("job", { id }, node), 2, id);
   const title = operation === "backup" ? "backup" : "check";
-  const cancel = (): Promise<string> =>
-    call("cancelJob", { id }, node).then(() => `Cancelling the ${title}.`);
+  const cancel = (): Promise<Outcome> => change("cancelJob", { id }, { on: node });
   return (
     <Notice tone={refusal === undefined ? "info" : "warning"}>
       <div class="row apart">
@@ -225,9 +220,7 @@ function RemoveDisk({ name, disk }: { readonly name: string; readonly disk: stri
       title={`Remove the disk ${disk} from ${name}`}
       submit="Remove disk"
       phrase={confirmationOf("removeBackupDisk", { disk })}
-      onConfirm={(typed) =>
-        callConfirmed("removeBackupDisk", { name, disk }, typed).then(() => `Removed the disk ${disk}.`)
-      }
+      onConfirm={(typed) => change("removeBackupDisk", { name, disk }, { typed })}
     >
       <p>The cluster stops using this disk, and forgets its passphrase. The backups on the disk are kept.</p>
     </ConfirmDialog>
@@ -240,9 +233,7 @@ function RemoveTarget({ name }: { readonly name: string }): VNode {
       title={`Remove ${name}`}
       submit="Remove target"
       phrase={confirmationOf("removeBackupTarget", { name })}
-      onConfirm={(typed) =>
-        callConfirmed("removeBackupTarget", { name }, typed).then(() => `Removed ${name}.`)
-      }
+      onConfirm={(typed) => change("removeBackupTarget", { name }, { typed })}
     >
       <p>The cluster stops backing up to {name}. The backups that are stored there are kept.</p>
       <Notice tone="warning">

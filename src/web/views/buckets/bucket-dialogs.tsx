@@ -1,23 +1,21 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { Job } from "#api/contract/jobs.ts";
+import { unchanged } from "#api/contract/outcome.ts";
 import { contentsText } from "#features/access/s3/bucket-contents.ts";
 import { bucketName } from "#features/access/s3/bucket-name.ts";
 import { versioningWarning } from "#features/access/s3/versioning-warning.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Field } from "../../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
-import { useToast } from "../../kit/toast.tsx";
 import { localTime } from "../../model/words.ts";
 import { enteredQuota, QuotaField } from "../quota.tsx";
 import { Keys } from "./bucket-keys.tsx";
 
 export function NewBucket(): VNode {
-  const toast = useToast();
   return (
     <FormDialog
       title="New bucket"
@@ -26,9 +24,8 @@ export function NewBucket(): VNode {
         const [name, owner] = [fields.text("name"), fields.text("owner")];
         if (!bucketName.pattern.test(name)) throw new Refusal("USAGE", bucketName.rule);
         report(`Creating ${name}`);
-        await finish((await call("createS3Bucket", { name, owner, set_up: true })) as Job, report);
-        toast(`Created the bucket ${name}.`);
-        return <Keys owner={owner} bucket={name} />;
+        const outcome = await change("createS3Bucket", { name, owner, set_up: true }, { report });
+        return { ...outcome, next: <Keys owner={owner} bucket={name} /> };
       }}
     >
       <Field
@@ -56,12 +53,12 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
       onSubmit={async (fields) => {
         const quota = enteredQuota(fields, answer.value?.quota_bytes ?? null);
         const versioning = fields.checked("versioning");
-        const change = {
+        const edits = {
           ...(quota !== undefined && { quota_bytes: quota }),
           ...(versioning !== (answer.value?.versioning === "enabled") && { versioning }),
         };
-        if (Object.keys(change).length > 0) await call("configureS3Bucket", { bucket, ...change });
-        return `Saved ${bucket}.`;
+        if (Object.keys(edits).length === 0) return unchanged("Nothing was changed.");
+        return change("configureS3Bucket", { bucket, ...edits });
       }}
     >
       <Shown answer={answer}>
@@ -89,10 +86,7 @@ export function AbortUploads({ bucket }: { readonly bucket: string }): VNode {
       title={`Delete the unfinished uploads of ${bucket}`}
       submit="Delete unfinished uploads"
       phrase={confirmationOf("abortS3Uploads", request)}
-      onConfirm={async (typed) => {
-        const { aborted } = await callConfirmed("abortS3Uploads", request, typed);
-        return `Deleted ${counted(aborted, "unfinished upload")}.`;
-      }}
+      onConfirm={(typed) => change("abortS3Uploads", request, { typed })}
     >
       <Shown answer={answer}>
         {(contents) => (
@@ -120,10 +114,7 @@ export function DeleteBucket({ bucket }: { readonly bucket: string }): VNode {
       submit="Delete bucket"
       phrase={confirmationOf("removeS3Bucket", request)}
       ready={answer.value !== undefined && !answer.refusal && (purges || answer.value.objects === 0)}
-      onConfirm={async (typed, report) => {
-        await finish(await callConfirmed("removeS3Bucket", request, typed), report);
-        return `Deleted the bucket ${bucket}.`;
-      }}
+      onConfirm={(typed, report) => change("removeS3Bucket", request, { typed, report })}
     >
       <Shown answer={answer}>{(contents) => <p>The bucket contains {contentsText(contents)}.</p>}</Shown>
       <Check

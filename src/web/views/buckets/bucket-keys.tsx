@@ -4,7 +4,8 @@ import { clientSettings } from "#features/access/s3/client-settings.ts";
 import type { S3User } from "#features/access/s3/contract.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { listed } from "#features/storage/capacity/words.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, Button, DialogButton } from "../../kit/button.tsx";
@@ -67,15 +68,7 @@ export function Keys({ owner, bucket }: KeysProps): VNode {
               ))}
             </ul>
             <div class="row">
-              <ActionButton
-                label="New key"
-                icon={Plus}
-                run={() =>
-                  call("createS3Key", { user: owner }).then(
-                    ({ keys }) => `Created the key ${keys.at(-1)?.access_key}.`,
-                  )
-                }
-              />
+              <ActionButton label="New key" icon={Plus} run={() => change("createS3Key", { user: owner })} />
               <small>To replace a key, create a new one, and then remove the old one.</small>
             </div>
             {gateways.wanted?.tls_port === null && (
@@ -139,10 +132,7 @@ function EnableHttps(): VNode {
     <FormDialog
       title="Turn on HTTPS for S3"
       submit="Turn on HTTPS"
-      onSubmit={async (_, report) => {
-        await finish(await call("enableGateway", { https: true }), report);
-        return "S3 is now also served by HTTPS. Show the keys again to get the new settings.";
-      }}
+      onSubmit={(_, report) => change("enableGateway", { https: true }, { report })}
     >
       <p>
         The S3 service restarts, and then also answers on port 443, with the cluster's own certificate. That
@@ -159,7 +149,7 @@ function RemoveKey({ owner, accessKey }: Owned & { readonly accessKey: string })
       title={`Remove a key of ${owner}`}
       submit="Remove key"
       phrase={confirmationOf("removeS3Key", request)}
-      onConfirm={(typed) => callConfirmed("removeS3Key", request, typed).then(() => "Removed the key.")}
+      onConfirm={(typed) => change("removeS3Key", request, { typed })}
     >
       <p>
         Programs that use the key <code>{accessKey}</code> lose access. No data is deleted.
@@ -176,10 +166,7 @@ export function RemoveOwner({ owner, buckets }: Owned & { readonly buckets: read
       submit="Remove owner"
       phrase={confirmationOf("removeS3User", request)}
       ready={buckets.length === 0}
-      onConfirm={async (typed, report) => {
-        await finish(await callConfirmed("removeS3User", request, typed), report);
-        return `Removed ${owner}.`;
-      }}
+      onConfirm={(typed, report) => change("removeS3User", request, { typed, report })}
     >
       {buckets.length === 0 ? (
         <p>The owner has no buckets. Their keys stop working.</p>

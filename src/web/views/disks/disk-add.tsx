@@ -1,11 +1,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { InventoryDisk } from "#api/contract/disks.ts";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { naturally } from "#cli/render/words.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { outdatedClients } from "#features/storage/disks/adding/outdated-clients.ts";
 import { isOsdDisk } from "#health/stored-sentences.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { type Answer, type Report, useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
@@ -136,22 +138,18 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
     encrypt,
     ...(isInherited && !encrypt && { without_encryption: true }),
   };
-  const add = async (typed: string, report: Report): Promise<string> => {
-    const job = await callConfirmed("addDisks", request, typed, node);
-    const { result } = await finish(
-      job,
-      (step, percent) => report(`Adding the disk: ${step}`, percent),
-      node,
-    );
-    const { report: lines, warnings = [] } = result;
-    for (const warning of warnings) toast(labelled("Note", warning), "warning");
-    const failed = lines.find((line) => line.report === "Failure");
-    if (failed !== undefined) throw new Refusal("", failed.error);
+  const add = async (typed: string, report: Report): Promise<Outcome> => {
+    const outcome = await change("addDisks", request, {
+      typed,
+      on: node,
+      report: (step, percent) => report(`Adding the disk: ${step}`, percent),
+    });
+    for (const warning of outcome.result.warnings ?? []) toast(labelled("Note", warning), "warning");
     // Any error: the disk was added, and the overview also names these clients.
     const clients = await call("connectedClients", {}).catch(() => []);
     for (const { name } of outdatedClients(clients, members.length))
       toast(`The client ${name} depends on one node. Set it up again under Clients.`, "warning");
-    return `Added ${chosen?.device ?? "a file"} in ${node}.`;
+    return outcome;
   };
   return (
     <ConfirmDialog

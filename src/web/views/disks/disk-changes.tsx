@@ -1,8 +1,10 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { DiskHealth } from "#features/monitoring/incidents/contract.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check } from "../../kit/form.tsx";
@@ -52,10 +54,9 @@ export async function runDisk(
   route: "startOsd" | "restartOsd",
   osd: number,
   report: Report,
-): Promise<string> {
+): Promise<Outcome> {
   const { node } = await findDisk(osd);
-  await finish(await call(route, { osdid: osd }, node), report, node);
-  return `Started disk ${osd}.`;
+  return change(route, { osdid: osd }, { on: node, report });
 }
 
 /** The smallest empty disk that is about as large as the old one. A partition, or a disk with data, is never the default. */
@@ -101,10 +102,7 @@ export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
       submit="Replace disk"
       phrase={confirmationOf("replaceDisk", request)}
       ready={Boolean(plan.value) && !plan.value?.refused && !plan.refusal}
-      onConfirm={async (typed, report) => {
-        await finish(await callConfirmed("replaceDisk", request, typed, node), report, node);
-        return `Replaced disk ${osd}. ${addsFirst ? "The new disk has the data." : "The cluster is copying the data to the new disk."}`;
-      }}
+      onConfirm={(typed, report) => change("replaceDisk", request, { typed, report, on: node })}
     >
       <p class="quiet">
         {addsFirst
@@ -181,15 +179,10 @@ export function RemoveDisk({ osd }: { readonly osd: number }): VNode {
       phrase={confirmationOf("removeDisk", request)}
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal}
       onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("removeDisk", request, typed), report);
-        if (!result.cleaned)
-          toast(
-            `Disk ${osd} still contains your data. Its node erases the disk when the node is back.`,
-            "warning",
-          );
-        else if (result.warnings)
+        const outcome = await change("removeDisk", request, { typed, report });
+        if (outcome.result.cleaned && outcome.result.warnings)
           toast(`The data on disk ${osd} is still readable. See Disks before you unplug it.`, "warning");
-        return `Removed disk ${osd}.`;
+        return outcome;
       }}
     >
       <p class="quiet">

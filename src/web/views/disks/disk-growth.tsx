@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { Capacity } from "#features/storage/capacity/contract.ts";
-import { call, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { Shown } from "../../kit/feedback.tsx";
@@ -35,10 +36,7 @@ function GrowDisks({ osds }: { readonly osds: number[] }): VNode {
       title="Use the additional space"
       submit="Use the space"
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal}
-      onSubmit={async (_, report) => {
-        await finish(await call("growDisks", { osds, consent: true }), report);
-        return "The cluster now counts the additional space.";
-      }}
+      onSubmit={(_, report) => change("growDisks", { osds, consent: true }, { report })}
     >
       <p class="quiet">
         The cluster moves some data to the larger disks. Your data stays available, unless a warning below

@@ -1,9 +1,11 @@
 import { ArrowLeftRight, HardDrive, Info, Lightbulb, LightbulbOff, Play, Plus, Trash2, Undo2 } from "lucide";
 import type { VNode } from "preact";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { naturally } from "#cli/render/words.ts";
 import type { DiskHealth } from "#features/monitoring/incidents/contract.ts";
 import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { type Answer, useAnswer } from "../../hooks.ts";
 import { nodesAddingDisks } from "../../jobs.ts";
@@ -108,10 +110,7 @@ function Usage({
 
 function DiskMenu({ disk }: { readonly disk: DiskHealth }): VNode {
   const { osd, node, up, leaving } = disk;
-  const locate = (on: boolean): Promise<string> =>
-    call("locateDisk", { osdid: osd, on }, node).then(
-      () => `The light of disk ${osd} is ${on ? "on" : "off"}.`,
-    );
+  const locate = (on: boolean): Promise<Outcome> => change("locateDisk", { osdid: osd, on }, { on: node });
   return (
     <Menu label={`Actions for disk ${osd}`}>
       <DialogButton label="Details" icon={Info} forViewers>
@@ -131,9 +130,7 @@ function DiskMenu({ disk }: { readonly disk: DiskHealth }): VNode {
         <ActionButton
           label="Cancel the removal"
           icon={Undo2}
-          run={() =>
-            call("cancelDiskRemoval", { osdid: osd }).then(() => `Disk ${osd} stays in the cluster.`)
-          }
+          run={() => change("cancelDiskRemoval", { osdid: osd })}
         />
       ) : (
         <DialogButton label="Remove" icon={Trash2} tone="danger">

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { UnerasedDisk } from "#api/contract/disks.ts";
 import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton } from "../../kit/button.tsx";
 import { Card } from "../../kit/layout.tsx";
@@ -48,10 +49,7 @@ export function UnerasedDisks(): VNode | null {
         actions={({ job, node, reason, fault }) =>
           reason !== undefined &&
           fault !== "waiting" && (
-            <ActionButton
-              label="Dismiss"
-              run={() => call("cancelJob", { id: job }, node).then(() => "Dismissed the notice.")}
-            />
+            <ActionButton label="Dismiss" run={() => change("cancelJob", { id: job }, { on: node })} />
           )
         }
       />

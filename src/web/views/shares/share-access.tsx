@@ -1,11 +1,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { type Outcome, unchanged } from "#api/contract/outcome.ts";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import { offers } from "#features/access/shares/share-text.ts";
 import type { UserRow } from "#features/access/users/contract.ts";
 import { isGroup, type Lists } from "#features/storage/share-volumes/rights.ts";
 import { formatFor } from "#version/formats.ts";
-import { call, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
@@ -131,14 +133,17 @@ export function UserShares({ name }: { readonly name: string }): VNode {
   const isOffered = (share: ShareRow): boolean =>
     user.shares?.some((one) => one.name === share.name) || (offers(share, "smb") && !share.may_be_home);
   const search = useSearch(shares.filter(isOffered), (share) => share.name);
-  const save = async (_: Fields, report: Report): Promise<string> => {
-    let isApplied = true;
+  const save = async (_: Fields, report: Report): Promise<Outcome> => {
+    const outcomes: Outcome[] = [];
     for (const share of shares.filter((one) => entries.has(one.name))) {
-      const change = accessChange(listsOf(share), storable(chosenFor(share)), users);
-      const { result } = await finish(await call("setShare", { name: share.name, ...change }), report);
-      isApplied = result.applied;
+      const access = accessChange(listsOf(share), storable(chosenFor(share)), users);
+      outcomes.push(await change("setShare", { name: share.name, ...access }, { report }));
     }
-    return `Saved the shares of ${name}.${isApplied ? "" : " The change is not in effect yet."}`;
+    // The gateway applies the changes in order, so the last one shows whether all are in effect.
+    const last = outcomes.at(-1);
+    return last
+      ? { ...last, text: outcomes.map(({ text }) => text).join(" ") }
+      : unchanged("Nothing was changed.");
   };
   return (
     <FormDialog

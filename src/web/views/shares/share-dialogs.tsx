@@ -3,8 +3,8 @@ import { useState } from "preact/hooks";
 import type { ShareEndpoint, ShareRow } from "#features/access/shares/contract.ts";
 import { connectedClients, connectionsTo, offers } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Copy } from "../../kit/copy.tsx";
 import { Dialog } from "../../kit/dialog.tsx";
@@ -75,10 +75,7 @@ export function RemoveShare({ share: { name, used_bytes } }: { readonly share: S
       title={`Remove the share ${name}`}
       submit={deletes ? "Delete share and files" : "Remove share"}
       phrase={confirmationOf("removeShare", request)}
-      onConfirm={async (typed, report) => {
-        await finish(await callConfirmed("removeShare", request, typed), report);
-        return deletes ? `Deleted ${name} and its files.` : `Removed ${name}. Its files are kept.`;
-      }}
+      onConfirm={(typed, report) => change("removeShare", request, { typed, report })}
     >
       <p class="quiet">Connected computers lose access to the share.</p>
       <Choice
@@ -111,11 +108,9 @@ export function RenameShare({ share }: { readonly share: ShareRow }): VNode {
     <FormDialog
       title={`Rename the share ${name}`}
       submit="Rename share"
-      onSubmit={async (_, report) => {
-        const request = { name, new_name: newName.trim(), consent: true };
-        const { result } = await finish(await call("renameShare", request), report);
-        return `Renamed ${name} to ${result.name}.${result.applied ? "" : " The SMB gateway has not confirmed the change yet."}`;
-      }}
+      onSubmit={(_, report) =>
+        change("renameShare", { name, new_name: newName.trim(), consent: true }, { report })
+      }
     >
       <Field
         label="New name"
@@ -148,11 +143,7 @@ export function RepairShare({ name }: { readonly name: string }): VNode {
     <FormDialog
       title={`Repair the files of ${name}`}
       submit="Repair files"
-      onSubmit={async (_, report) => {
-        const job = await finish(await call("repairShare", { name, consent: true }), report);
-        const { repaired, renamed } = job.result;
-        return `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`;
-      }}
+      onSubmit={(_, report) => change("repairShare", { name, consent: true }, { report })}
     >
       <p>
         Use this if somebody has copied files into the share from a node's terminal, and people cannot open or
@@ -170,10 +161,7 @@ export function EmptyRecycleBin({ name }: { readonly name: string }): VNode {
       title={`Empty the recycle bin of ${name}`}
       submit="Empty recycle bin"
       phrase={confirmationOf("emptyRecycleBin", request)}
-      onConfirm={async (typed, report) => {
-        await finish(await callConfirmed("emptyRecycleBin", request, typed), report);
-        return `Emptied the recycle bin of ${name}.`;
-      }}
+      onConfirm={(typed, report) => change("emptyRecycleBin", request, { typed, report })}
     >
       <p>
         The files in the bin are deleted. A file that a snapshot contains can still be restored, and still

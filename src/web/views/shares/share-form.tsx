@@ -5,11 +5,12 @@ import { allowedClients, offers } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { defaultRecycleSeconds, recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { durationInWords } from "#ids/duration.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Field, type Fields } from "../../kit/form.tsx";
-import { ConfirmDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { ConfirmDialog, type Ending } from "../../kit/form-dialog.tsx";
 import { Details } from "../../kit/layout.tsx";
 import { useToast } from "../../kit/toast.tsx";
 import { nobody } from "../../model/share-access.ts";
@@ -44,7 +45,7 @@ export function ShareDialog({ share }: Props): VNode {
   const mayHaveBin = smb && writers.writer !== "nfs" && !timeMachine;
   const binSeconds = share?.recycle_bin?.seconds ?? defaultRecycleSeconds;
   const enteredBin = (fields: Fields): number | null => (fields.checked("recycleBin") ? binSeconds : null);
-  const save = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
+  const save = async (typed: string, report: Report, fields: Fields): Promise<Ending> => {
     const [vip, user] = [fields.text("vip"), fields.text("user")];
     const form = {
       ...readForm(fields, share),
@@ -62,11 +63,10 @@ export function ShareDialog({ share }: Props): VNode {
       ...(typeof offer.value === "string" && !fields.checked("failover") && { vip: "none" }),
       ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
     };
-    const change = share && changeRequest(share, form);
-    const job = await (change
-      ? callConfirmed("setShare", change, typed)
-      : callConfirmed("createShare", create, typed));
-    const { result } = await finish(job, report).catch((error: unknown) => {
+    const saving = share
+      ? change("setShare", changeRequest(share, form), { typed, report })
+      : change("createShare", create, { typed, report });
+    const outcome = await saving.catch((error: unknown) => {
       if (Refusal.of(error).data.exposed_to !== "user") throw error;
       access.clear();
       throw new Refusal(
@@ -74,13 +74,10 @@ export function ShareDialog({ share }: Props): VNode {
         `the files of an earlier share named ${create.name} still exist, and the new share will contain them. Choose each user who may open these files, and create the share again`,
       );
     });
-    const { name, applied } = result;
-    if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
+    const { name } = outcome.result;
     if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
       toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
-    if (share !== undefined) return `Saved ${name}.`;
-    toast(`Created the share ${name}.`);
-    return <ConnectShare name={name} />;
+    return share ? outcome : { ...outcome, next: <ConnectShare name={name} /> };
   };
   return (
     <ConfirmDialog

@@ -13,12 +13,13 @@ import {
   questions,
 } from "#features/lifecycle/share-import/import-text.ts";
 import { isServer } from "#features/lifecycle/share-import/location.ts";
-import { call, finish, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import type { Report } from "../../hooks.ts";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Choice, Field, type Fields } from "../../kit/form.tsx";
-import { FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { type Ending, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice } from "../../kit/layout.tsx";
 import { diskOption, useUnusedDisks } from "../backups/backups-disk.tsx";
 
@@ -36,7 +37,7 @@ const addressHints = {
 } as const;
 
 async function run(request: Request, node: string | undefined, report: Report): Promise<ImportResult> {
-  return (await finish(await call("importShare", request, node), report, node)).result;
+  return (await change("importShare", request, { on: node, report })).result;
 }
 
 async function showPlan(
@@ -91,7 +92,7 @@ function Ask({ name, question, onAnswer }: AskProps): VNode {
 }
 
 export function RepeatImport({ name, node }: { readonly name: string; readonly node: string }): VNode {
-  const makePlan = async (fields: Fields, report: Report): Promise<Outcome> => {
+  const makePlan = async (fields: Fields, report: Report): Promise<Ending> => {
     const failed = await call("failedImport", { name }, node);
     const password = isServer(failed.from) ? fields.raw("password") : "";
     return showPlan({ name, ...failed, ...(password !== "" && { password }) }, node, report);
@@ -114,7 +115,7 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
   const [diskKey, setDiskKey] = useState<string>();
   const disks = useUnusedDisks(kind === "disk");
   const disk = kind === "disk" ? disks.value?.disks.find(({ key }) => key === diskKey) : undefined;
-  const makePlan = async (fields: Fields, report: Report): Promise<Outcome> => {
+  const makePlan = async (fields: Fields, report: Report): Promise<Ending> => {
     const [address, user] = [fields.text("address"), fields.text("user")];
     if (disk === undefined && !isServer(address) && kind === "ssh")
       throw new Refusal("USAGE", "write the address as SERVER:/DIRECTORY");
@@ -218,7 +219,7 @@ interface PlanProps {
 
 function AcceptPlan({ plan, request, node }: PlanProps): VNode {
   const title = `Import files into ${request.name}`;
-  const start = async (_: Fields, report: Report): Promise<Outcome> => {
+  const start = async (_: Fields, report: Report): Promise<Ending> => {
     const { outcome } = await run({ ...request, consent: true }, node, report);
     return <Result name={request.name} result={outcome ?? plan} text={outcome && outcomeText(outcome)} />;
   };

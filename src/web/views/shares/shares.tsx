@@ -11,6 +11,7 @@ import {
   Wrench,
 } from "lucide";
 import type { VNode } from "preact";
+import type { Outcome } from "#api/contract/outcome.ts";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import {
   accessRules,
@@ -21,7 +22,8 @@ import {
   usersText,
 } from "#features/access/shares/share-text.ts";
 import { durationInWords } from "#ids/duration.ts";
-import { call, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
@@ -196,10 +198,7 @@ function LastImport({ share: { last_import: last } }: { readonly share: ShareRow
 function ShareActions({ share }: { readonly share: ShareRow }): VNode {
   const { name } = share;
   const formerSeconds = share.recycle_bin?.grace?.seconds;
-  const undoShorterBin = async (): Promise<string> => {
-    await finish(await call("setShare", { name, recycle_seconds: formerSeconds }), () => undefined);
-    return `Saved ${name}.`;
-  };
+  const undoShorterBin = (): Promise<Outcome> => change("setShare", { name, recycle_seconds: formerSeconds });
   return (
     <>
       <DialogButton label="Connect" name={`Connect to ${name}`} icon={Plug} forViewers>

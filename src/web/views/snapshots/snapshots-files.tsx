@@ -1,18 +1,21 @@
 import { History } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { type Outcome, outcomeNames } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { Restored, SnapshotRow } from "#features/storage/snapshots/contract.ts";
 import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Choice, Field, Select } from "../../kit/form.tsx";
-import { ConfirmDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { ConfirmDialog, type Ending } from "../../kit/form-dialog.tsx";
 import { Card, Lines, Notice, View } from "../../kit/layout.tsx";
+import { outcomeTones } from "../../kit/outcome.ts";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { FileTable } from "../file-table.tsx";
@@ -131,17 +134,15 @@ export function Restore({ target, snapshot, path, isFile = false, preset }: Rest
     ...(canDelete && deletes && { delete: true }),
     ...(canDelete && discard.length > 0 && { discard, until, confirmed: true }),
   };
-  const restore = async (typed: string, report: Report): Promise<Outcome> => {
-    const job = await finish(
-      await callConfirmed("restoreSnapshot", request, typed, node),
-      report,
-      node,
-    ).catch((error: unknown) => {
-      const listedAt = Refusal.of(error).data.until;
-      if (typeof listedAt === "string") setUntil(listedAt);
-      throw error;
-    });
-    return <RestoreOutcome result={job.result} />;
+  const restore = async (typed: string, report: Report): Promise<Ending> => {
+    const outcome = await change("restoreSnapshot", request, { typed, report, on: node }).catch(
+      (error: unknown) => {
+        const listedAt = Refusal.of(error).data.until;
+        if (typeof listedAt === "string") setUntil(listedAt);
+        throw error;
+      },
+    );
+    return <RestoreOutcome {...outcome} />;
   };
   return (
     <ConfirmDialog
@@ -193,25 +194,13 @@ export function Restore({ target, snapshot, path, isFile = false, preset }: Rest
 }
 
 function RestoreOutcome({
-  result: {
-    restored_to: to,
-    safety_snapshot: safety,
-    replaced,
-    deleted = 0,
-    skipped,
-    skipped_count: count,
-    damaged,
-  },
-}: {
-  readonly result: Restored;
-}): VNode {
-  const isWhole = skipped.length === 0 && damaged === undefined;
+  kind,
+  text,
+  result: { safety_snapshot: safety, deleted = 0, skipped, skipped_count: count, damaged },
+}: Outcome & { readonly result: Restored }): VNode {
   return (
-    <Dialog title={isWhole ? "Restored" : "Partly restored"}>
-      <Notice tone={isWhole ? "ok" : "warning"}>
-        Restored {replaced !== undefined && counted(replaced, "file")} to{" "}
-        <b>{to || "the top of the share"}</b>.
-      </Notice>
+    <Dialog title={kind === "changed" ? "Restored" : outcomeNames[kind]}>
+      <Notice tone={outcomeTones[kind]}>{text}</Notice>
       {deleted > 0 && <p>Deleted {counted(deleted, "file")} that the snapshot does not contain.</p>}
       {safety !== null && <p>The state before the restore is kept in the snapshot “{safety}”.</p>}
       {skipped.length > 0 && (

@@ -1,8 +1,9 @@
 import type { VNode } from "preact";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { PurgePlan } from "#features/storage/snapshots/contract.ts";
-import { purgedSentences, purgeWarnings, snapshotsByTarget } from "#features/storage/snapshots/purge-text.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { purgeWarnings, snapshotsByTarget } from "#features/storage/snapshots/purge-text.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { ConfirmDialog } from "../../kit/form-dialog.tsx";
@@ -18,10 +19,7 @@ export function PurgeSnapshots(): VNode {
       submit="Delete snapshots"
       phrase={confirmationOf("purgeSnapshots", request)}
       ready={(answer.value?.removed.length ?? 0) > 0}
-      onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("purgeSnapshots", request, typed), report);
-        return purgedSentences(result).join(" ");
-      }}
+      onConfirm={(typed, report) => change("purgeSnapshots", request, { typed, report })}
     >
       <Shown answer={answer}>{(plan) => <Plan plan={plan} />}</Shown>
     </ConfirmDialog>

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { change } from "../../change.ts";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 
 export function ReleaseHolds({
@@ -16,13 +16,7 @@ export function ReleaseHolds({
       title={`Release the holds of ${target}`}
       submit="Release holds"
       phrase={confirmationOf("releaseHolds", request)}
-      onConfirm={(typed) =>
-        callConfirmed("releaseHolds", request, typed).then(() =>
-          removed
-            ? "Released the holds."
-            : "Released the holds. Back up now, because the newest backup may still have the damaged files.",
-        )
-      }
+      onConfirm={(typed) => change("releaseHolds", request, { typed })}
     >
       <p>
         The held snapshots and backups then expire as usual. They may have the only good versions of your
@@ -41,10 +35,7 @@ export function ExpectMassChanges({ name }: { readonly name: string }): VNode {
     <FormDialog
       title={`Stop these alerts for ${name}`}
       submit="Stop these alerts"
-      onSubmit={async (_, report) => {
-        await finish(await call("setShare", { name, expect_mass_changes: true }), report);
-        return "Stopped the alerts. The present holds stay until you release them.";
-      }}
+      onSubmit={(_, report) => change("setShare", { name, expect_mass_changes: true }, { report })}
     >
       <p>
         The cluster then sends no alert and holds no copy when many files in {name} change, even after

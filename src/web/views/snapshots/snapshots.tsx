@@ -1,16 +1,17 @@
 import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from "lucide";
 import type { VNode } from "preact";
+import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { PolicyRow, SnapshotRow } from "#features/storage/snapshots/contract.ts";
 import { keepText } from "#features/storage/snapshots/keep-text.ts";
-import { waitsForCopiesText } from "#features/storage/snapshots/purge-text.ts";
-import { call, callConfirmed, Refusal } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useCanChange } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import type { Fields } from "../../kit/form.tsx";
-import { ConfirmDialog, FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { ConfirmDialog, type Ending, FormDialog } from "../../kit/form-dialog.tsx";
 import { Badge, Card, Empty, Notice, Prose, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 import { labelled, localTime } from "../../model/words.ts";
@@ -112,8 +113,7 @@ function PolicyState({ policy }: { readonly policy: PolicyRow | null }): VNode {
 
 function TargetSnapshots({ target }: { readonly target: string }): VNode {
   const answer = useAnswer(() => call("snapshots", { target }), 15, target);
-  const take = (): Promise<string> =>
-    call("createSnapshot", { target }).then(() => `Took a snapshot of ${target}.`);
+  const take = (): Promise<Outcome> => change("createSnapshot", { target });
   return (
     <View
       title={`Snapshots of ${target}`}
@@ -145,8 +145,7 @@ function PolicyActions({
   readonly target: string;
   readonly policy: PolicyRow | null;
 }): VNode {
-  const stop = (): Promise<string> =>
-    call("removeSnapshotPolicy", { target }).then(() => "Turned the schedule off. The snapshots are kept.");
+  const stop = (): Promise<Outcome> => change("removeSnapshotPolicy", { target });
   return (
     <>
       <DialogButton label={policy === null ? "Set a schedule" : "Change the schedule"} icon={CalendarClock}>
@@ -168,11 +167,10 @@ function ChangePolicy({
   readonly target: string;
   readonly policy: PolicyRow | null;
 }): VNode {
-  const save = async (fields: Fields): Promise<Outcome> => {
+  const save = async (fields: Fields): Promise<Ending> => {
     const keep = keepRuleOf(fields);
     try {
-      await call("setSnapshotPolicy", { target, keep });
-      return "Saved the schedule.";
+      return await change("setSnapshotPolicy", { target, keep });
     } catch (error) {
       const { code, message } = Refusal.of(error);
       if (code !== "DATA_LOSS_UNCONFIRMED") throw error;
@@ -199,9 +197,7 @@ function ConfirmPolicy({
       title="Keep fewer snapshots"
       submit="Save schedule"
       phrase={confirmationOf("setSnapshotPolicy", request)}
-      onConfirm={(typed) =>
-        callConfirmed("setSnapshotPolicy", request, typed).then(() => "Saved the schedule.")
-      }
+      onConfirm={(typed) => change("setSnapshotPolicy", request, { typed })}
     >
       <Notice tone="warning">{labelled("Note", reason)}</Notice>
       <p>
@@ -286,11 +282,7 @@ function DeleteSnapshot({
       title="Delete a snapshot"
       submit="Delete snapshot"
       phrase={confirmationOf("removeSnapshot", request)}
-      onConfirm={(typed) =>
-        callConfirmed("removeSnapshot", request, typed).then(({ waits_for_copies: waits }) =>
-          waits ? `Deleted the snapshot. ${waitsForCopiesText}` : "Deleted the snapshot.",
-        )
-      }
+      onConfirm={(typed) => change("removeSnapshot", request, { typed })}
     >
       <p>
         The state of {target} on {localTime(snapshot.created_at)} can no longer be restored. Today's files and

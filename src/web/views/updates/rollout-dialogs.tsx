@@ -4,8 +4,9 @@ import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { RolloutPlan, UpdateRequest } from "#features/lifecycle/rollouts/contract.ts";
 import { listed } from "#features/storage/capacity/words.ts";
 import type { RolloutScope } from "#health/remedies.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
-import { type Report, useAnswer } from "../../hooks.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
+import { useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Choice } from "../../kit/form.tsx";
 import { ConfirmDialog } from "../../kit/form-dialog.tsx";
@@ -25,17 +26,6 @@ const updateChoices = [
   { value: "always", label: "Also update the operating system, and reboot every node" },
   { value: "never", label: "Install only the new version" },
 ] as const;
-
-/** Ends the rollout that is running, or dismisses the failure of the newest rollout. */
-export async function cancelRollout(report: Report, success: string): Promise<string> {
-  await finish(await call("cancelRollout", {}), report);
-  return success;
-}
-
-export async function undoUpdate(report: Report): Promise<string> {
-  await finish(await call("undoUpdate", {}), report);
-  return "The nodes are returning to the previous version.";
-}
 
 /** `scope` describes a failed update. The dialog preselects system updates only if that update included them. */
 export function RunUpdate({ scope }: { readonly scope?: RolloutScope }): VNode {
@@ -132,18 +122,17 @@ function RolloutDialog({
       phrase={confirmationOf(update ? "runUpdate" : "rebootCluster", options)}
       ready={!plan.refusal && plan.value?.refusal === null && plan.value.steps.length > 0}
       onConfirm={async (typed, report) => {
-        const job = update
-          ? await callConfirmed("runUpdate", { ...options, reboot }, typed)
-          : await callConfirmed(
+        const outcome = await (update
+          ? change("runUpdate", { ...options, reboot }, { typed, report })
+          : change(
               "rebootCluster",
               { ...options, ...only, if_needed: reboot === "if-needed" },
-              typed,
-            );
-        const { rollout } = (await finish(job, report)).result;
-        if (rollout === null) return "There was nothing to do.";
+              { typed, report },
+            ));
+        if (outcome.kind === "unchanged") return outcome;
         location.hash = linkTo("system");
         scrollTo(0, 0);
-        return update ? "The update has started." : "The reboot has started.";
+        return outcome;
       }}
     >
       {children}

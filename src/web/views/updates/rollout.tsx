@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import type { RolloutReport, StepStatus } from "#features/lifecycle/rollouts/contract.ts";
 import { listed } from "#features/storage/capacity/words.ts";
 import { shownLogLines } from "#health/log-quote.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { ProgressBar } from "../../kit/feedback.tsx";
@@ -17,7 +18,6 @@ import {
 } from "../../model/rollout.ts";
 import { labelled, localTime } from "../../model/words.ts";
 import { Advice } from "../remedy-button.tsx";
-import { cancelRollout } from "./rollout-dialogs.tsx";
 
 const causes: Readonly<Record<RolloutReport["cause"], string>> = {
   owner: "Started",
@@ -79,7 +79,7 @@ function Cancel({ steps }: Pick<RolloutReport, "steps">): VNode | null {
       <FormDialog
         title="Cancel the remaining steps"
         submit="Cancel remaining steps"
-        onSubmit={(_, report) => cancelRollout(report, "No further step begins.")}
+        onSubmit={(_, report) => change("cancelRollout", {}, { report })}
       >
         <p>
           A step that has begun is completed, and finished steps are not undone. The nodes keep working

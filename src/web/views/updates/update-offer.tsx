@@ -4,9 +4,10 @@ import type { UpdateOffer } from "#features/lifecycle/releases/contract.ts";
 import { counted } from "#ids/counted.ts";
 import { compareBuilds } from "#version/build-order.ts";
 import { shortBuild, whatIsNew } from "#version/build-text.ts";
-import { call, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
-import { type Report, useAnswer } from "../../hooks.ts";
+import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton } from "../../kit/button.tsx";
 import { Copy } from "../../kit/copy.tsx";
 import { Shown } from "../../kit/feedback.tsx";
@@ -38,7 +39,11 @@ export function Updates({ isBusy }: { readonly isBusy: boolean }): VNode {
   const found = offer.refusal === undefined ? offer.value : undefined;
   const actions = found && found.source !== null && (
     <>
-      <ActionButton label="Check now" icon={RefreshCw} run={checkNow} />
+      <ActionButton
+        label="Check now"
+        icon={RefreshCw}
+        run={(report) => change("checkForUpdate", {}, { report })}
+      />
       {found.available !== null && !found.isHeld && (
         <DialogButton label="Update" icon={CircleArrowUp} tone={isRecommended ? "primary" : undefined}>
           <RunUpdate />
@@ -58,13 +63,6 @@ export function Updates({ isBusy }: { readonly isBusy: boolean }): VNode {
       {found && <UpdateSettings offer={found} />}
     </>
   );
-}
-
-export async function checkNow(report: Report): Promise<string> {
-  const { available } = (await finish(await call("checkForUpdate", {}), report)).result;
-  return available === null
-    ? "The check found no update."
-    : `The check found version ${shortBuild(available.build)}.`;
 }
 
 function Offer({

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { UpdateOffer, UpdateWindow } from "#features/lifecycle/releases/contract.ts";
 import { weekdays, windowText } from "#features/lifecycle/releases/window-text.ts";
-import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { ActionButton, DialogButton } from "../../kit/button.tsx";
 import { Check, Choice, Field, type Fields, Select } from "../../kit/form.tsx";
 import { FormDialog } from "../../kit/form-dialog.tsx";
@@ -19,16 +19,14 @@ const channels = [
   { value: "edge", label: "Edge", hint: "It gets each release first, so use it only for tests." },
 ] as const;
 
-export async function setHold(isHeld: boolean): Promise<string> {
-  await call("setUpdatePolicy", { isHeld });
-  return isHeld ? "Updates are on hold. An update that has started continues." : "Updates are allowed again.";
-}
-
 export function UpdateSettings({ offer }: OfferProps): VNode {
   const { source, channel, window, isHeld } = offer;
   const actions = (
     <>
-      <ActionButton label={isHeld ? "Allow updates" : "Hold updates"} run={() => setHold(!isHeld)} />
+      <ActionButton
+        label={isHeld ? "Allow updates" : "Hold updates"}
+        run={() => change("setUpdatePolicy", { isHeld: !isHeld })}
+      />
       <DialogButton label="Change" name="Change the update settings">
         <ChangeSettings offer={offer} />
       </DialogButton>
@@ -57,10 +55,9 @@ function ChangeSettings({ offer }: OfferProps): VNode {
     <FormDialog
       title="Change the update settings"
       submit="Save"
-      onSubmit={async (fields) => {
-        await call("setUpdatePolicy", { channel, window: isAutomatic ? windowOf(fields, stored) : null });
-        return "Saved the update settings.";
-      }}
+      onSubmit={(fields) =>
+        change("setUpdatePolicy", { channel, window: isAutomatic ? windowOf(fields, stored) : null })
+      }
     >
       <Choice label="Channel" name="channel" options={channels} value={channel} onChange={setChannel} />
       <Check

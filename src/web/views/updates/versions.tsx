@@ -4,7 +4,8 @@ import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { UpgradePlan } from "#features/lifecycle/upgrade/contract.ts";
 import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { counted } from "#ids/counted.ts";
-import { call, callConfirmed, finish } from "../../api.ts";
+import { call } from "../../api.ts";
+import { change } from "../../change.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
@@ -135,9 +136,9 @@ export function Upgrade(): VNode {
       phrase={confirmationOf("upgrade", options)}
       ready={plan.value !== undefined && !obstacle && !plan.refusal}
       onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("upgrade", options, typed), report);
-        for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
-        return "The upgrade has finished.";
+        const outcome = await change("upgrade", options, { typed, report });
+        for (const warning of outcome.result.warnings) toast(labelled("Note", warning), "warning");
+        return outcome;
       }}
     >
       <Shown answer={plan}>

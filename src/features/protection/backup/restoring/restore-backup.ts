@@ -220,7 +220,11 @@ export async function restoreBackup(
     ...(selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : []),
   ];
   const { at } = older ?? catalog;
-  return { id, at, omissions, restored: progress.restored, skipped, access: progress.access };
+  const { restored, access } = progress;
+  // Whoever names data wants that data. A restore of everything, or of settings, only adds what is missing.
+  const namesData = requested.sources.some((source) => !source.endsWith("*")) && data.length > 0;
+  const isUnchanged = restored.length === 0 && access.length === 0 && !namesData;
+  return { id, at, omissions, restored, skipped, access, ...(isUnchanged && { unchanged: true }) };
 }
 
 /** The end of an error message. A repeated restore skips these users and shares, so it would not mention them. */

@@ -132,6 +132,11 @@ describe("the storage of a recorded client", () => {
     expect([plan({}, record), plan({ pool: "vms", image: "db" }, record)]).toEqual([storage, storage]);
   });
 
+  it("gets no virtual disk unnoticed", () => {
+    const withFolder = { ...record, ...none, fs: "home", folder: "a", mount: "/mnt/a" };
+    expect(() => plan({ size: 2 ** 30 }, withFolder)).toThrow(refusal("NAME_TAKEN", "without --image"));
+  });
+
   it.each<[Partial<ConnectRequest>, string]>([
     [{ image: "other" }, "with --image db"],
     [{ fs: "home" }, "without --fs"],

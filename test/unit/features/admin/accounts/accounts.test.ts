@@ -1,6 +1,6 @@
 import { TOTP } from "otpauth";
 import { beforeEach, expect, it, vi } from "vitest";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MicrocephError } from "#errors/microceph-error.ts";
 import {
   addAccount,
   listAccounts,
@@ -15,7 +15,6 @@ import { attemptRates } from "#features/admin/accounts/credential-check.ts";
 import { hashPassword } from "#features/admin/accounts/password-hash.ts";
 import { digestOf, stateLimits } from "#features/admin/accounts/state.ts";
 import { stepOfCode } from "#features/admin/accounts/totp.ts";
-import { checkCall } from "#features/admin/page-server/call-check.ts";
 import { startGraceMs } from "#state/secret-store/replica.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
 
@@ -228,27 +227,6 @@ it("keeps a key blocked during a flood of other keys", () => {
   expect(limit.waitMs("blocked")).toBe(1000);
 });
 
-it("records who did what on every member, without secrets, and runs a repeated request once", async () => {
-  const input = { name: "mail", kind: "mail", url: "smtp://me:hunter2@mail.example" };
-  const call = checkCall({ name: "addAlertChannel", input, id: crypto.randomUUID() }, "administrator");
-  const work = vi.fn(async () => ({}));
-  await n1.activity.run("alice", call, work);
-  await expect(n2.activity.run("alice", call, work)).rejects.toMatchObject({ code: "REQUEST_REPEATED" });
-  expect(work).toHaveBeenCalledOnce();
-  for (const failure of ["NAME_TAKEN", "DEADLINE_EXCEEDED"] as const) {
-    cluster.time += 1;
-    const failing = n1.activity.run("bob", { ...call, id: undefined }, async () => {
-      throw new MicrocephError(failure, "refused");
-    });
-    await expect(failing).rejects.toThrow("refused");
-  }
-  expect(n2.activity.list(10)).toMatchObject([
-    { account: "alice", action: "add alert channel", subject: "mail", node: "n1", outcome: "done" },
-    { account: "bob", outcome: "failed" },
-    { account: "bob", outcome: "requested" },
-  ]);
-});
-
 it("accepts codes again, once each, after a clock that was ahead has been corrected", async () => {
   await n1.signIn.setTwoStep(await sessionOn(n1, await signIn(n1)), { password, secret, code: code() }, home);
   cluster.time += 86_400_000;
@@ -257,41 +235,4 @@ it("accepts codes again, once each, after a clock that was ahead has been correc
   await signIn(n2, { code: code() });
   await expect(signIn(n1, { code: code() })).rejects.toThrow("already used");
   await expect(signIn(n1, { code: code(9) })).rejects.toThrow("which shows 00:00 UTC");
-});
-
-it.each([
-  ["a job that succeeds", { state: "success", result: {} }, "done"],
-  ["a job that fails", { state: "failure", result: null }, "failed"],
-  [
-    "a job that reports a failed disk",
-    { state: "success", result: { report: [{ error: "busy" }] } },
-    "failed",
-  ],
-] as const)("records the end of %s on another member that restarts meanwhile", async (_, end, outcome) => {
-  const input = { path: ["/dev/sdb"], wipe: true };
-  const call = checkCall({ name: "addDisks", input, confirm: "erase sdb" }, "administrator");
-  await n1.activity.run("alice", call, async () => ({ id: "job", state: "running", step: "", progress: 0 }));
-  n2.jobs.set("job", { state: "running", result: null });
-  await Promise.all([n1.activity.recordEnds(), n2.activity.recordEnds()]);
-  expect(n2.activity.list(1)).toMatchObject([{ subject: "/dev/sdb (discarding data)", outcome: "started" }]);
-  n2.restart();
-  n2.jobs.set("job", end);
-  await n2.activity.recordEnds();
-  expect(n1.activity.list(1)).toMatchObject([{ outcome }]);
-});
-
-it("records an alert test that was not delivered as failed", async () => {
-  const call = checkCall({ name: "testAlertChannels", input: {} }, "administrator");
-  await n1.activity.run("alice", call, async () => [{ name: "mail", error: "connection refused" }]);
-  expect(n1.activity.list(1)).toMatchObject([{ outcome: "failed" }]);
-});
-
-it("records the name of a member that a request identifies by its ID", async () => {
-  const input = { node: "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA" };
-  await n1.activity.run(
-    "alice",
-    checkCall({ name: "cancelRemoval", input }, "administrator"),
-    async () => ({}),
-  );
-  expect(n1.activity.list(1)).toMatchObject([{ subject: n1.name }]);
 });

@@ -19,6 +19,7 @@ export class TestCluster {
   /** The monotonic clock. */
   uptime = 0;
   lastRevocation = 0;
+  storesEndings = true;
 
   async add(name: string, { isMember = true } = {}): Promise<TestMember> {
     const folder = await mkdtemp(join(tmpdir(), "accounts-"));
@@ -74,6 +75,7 @@ export class TestMember {
       replica,
       nodeName: () => this.name,
       waitForOwnJob: async (id) => this.jobs.get(id),
+      storesEndings: () => this.#cluster.storesEndings,
       now,
     });
     this.signIn = new SignIn({ replica, activity: this.activity, sessions, steadyNow });

@@ -25,6 +25,11 @@ const { topic: _, ...supervised } = failed;
 
 it.each<[string, JobRecord[], string[], number?]>([
   ["nobody has received it", [failed], [failed.id]],
+  [
+    "the job has succeeded with a refusal",
+    [{ ...success, refusal: { code: "DISK_IN_USE", message: "busy" } }],
+    ["second"],
+  ],
   ["its caller may still receive it", [failed], [], 1.1],
   ["its caller has received it", [{ ...failed, notice: "received" }], []],
   ["it ran for an hour", [{ ...failed, notice: "received", updatedAt: minute(60) }], [failed.id]],

@@ -1,0 +1,48 @@
+/** How an operation can end. */
+export const outcomeKinds = ["changed", "unchanged", "partial", "failed", "cancelled", "unknown"] as const;
+export type OutcomeKind = (typeof outcomeKinds)[number];
+
+/** What an operation has achieved. `features/outcomes.ts` derives it from the operation's result. */
+export interface Outcome {
+  readonly kind: OutcomeKind;
+  /** An error's message if the operation has failed, was cancelled or is unconfirmed. Otherwise whole sentences. */
+  readonly text: string;
+  /** The code of that error. */
+  readonly code?: string;
+}
+
+export const outcomeNames: Readonly<Record<OutcomeKind, string>> = {
+  changed: "Done",
+  unchanged: "Nothing to do",
+  partial: "Partly done",
+  failed: "Failed",
+  cancelled: "Cancelled",
+  unknown: "Not confirmed",
+};
+
+export const changed = (text: string): Outcome => ({ kind: "changed", text });
+export const unchanged = (text: string): Outcome => ({ kind: "unchanged", text });
+export const partial = (text: string): Outcome => ({ kind: "partial", text });
+export const failed = (code: string, text: string): Outcome => ({ kind: "failed", text, code });
+
+interface CodedError {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** After these errors of a request, the operation may have happened, or may still be running. */
+const uncertainCodes = [
+  "NO_ANSWER",
+  "DEADLINE_EXCEEDED",
+  "PEER_UNREACHABLE",
+  "DAEMON_NOT_RUNNING",
+  "CANCELLED",
+];
+
+export function outcomeOfRequestError({ code, message }: CodedError): Outcome {
+  return { kind: uncertainCodes.includes(code) ? "unknown" : "failed", text: message, code };
+}
+
+export function outcomeOfJobError({ code, message }: CodedError): Outcome {
+  return { kind: code === "CANCELLED" ? "cancelled" : "failed", text: message, code };
+}

@@ -1,0 +1,412 @@
+// The outcome of each change. The page, the history, the commands and the incidents of jobs all read it here. It is
+// derived from the result, so that the results of an earlier version have an outcome too.
+import type { DraftOf, ReplyOf, ResultOf } from "#api/contract/endpoint.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import {
+  changed,
+  failed,
+  type Outcome,
+  outcomeOfJobError,
+  partial,
+  unchanged,
+} from "#api/contract/outcome.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { counted } from "#ids/counted.ts";
+import { shortBuild } from "#version/build-text.ts";
+import { connectionsText } from "./access/users/connections-text.ts";
+import type { PageChange } from "./admin/page-server/page-calls.ts";
+import type { Endpoints } from "./routes.ts";
+import { purgedSentences, waitsForCopiesText } from "./storage/snapshots/purge-text.ts";
+
+/** The result of the job that a route starts, or else the route's reply. */
+export type ChangeResult<Name extends PageChange> = Name extends "cancelJob"
+  ? Job
+  : Exclude<ReplyOf<Endpoints[Name]>, Job> | ResultOf<Endpoints[Name]>;
+
+type Request<Name extends PageChange> = DraftOf<Endpoints[Name]>;
+type Maybe = Outcome | false | undefined;
+
+interface Rule<Name extends PageChange> {
+  /** What is true after a success. If a repeated request succeeds too, this describes the state, and no event. */
+  readonly says: (result: ChangeResult<Name>, request: Request<Name>, node: string) => string;
+  /** Any other outcome that the result shows. Whoever finds a job that has ended does not have its request. */
+  readonly unless?: (result: ChangeResult<Name>, request?: Request<Name>) => Maybe;
+}
+
+/** For a change that the SMB gateway must confirm. */
+function onceApplied<Result extends { readonly applied: boolean }>(says: (result: Result) => string) {
+  const unless = (result: Result): Maybe =>
+    !result.applied && partial(`${says(result)} The change is not in effect yet.`);
+  return { says, unless };
+}
+
+function whereRunning({ waits_for: lack, nodes }: PlacedReport): Maybe {
+  if (lack) return partial("The settings are saved, but the service cannot start until a disk works.");
+  const late = nodes.filter(({ state }) => state !== "placed").map(({ node }) => node);
+  return (
+    late.length > 0 && partial(`The settings are saved, but are not in effect on ${late.join(", ")} yet.`)
+  );
+}
+
+/** A request for several disks or channels succeeds, and reports an error for each one that has failed. */
+function amongRows(code: string, errors: readonly (string | null)[]): Maybe {
+  const reasons = errors.filter(Boolean);
+  if (reasons.length === 0) return undefined;
+  if (reasons.length === errors.length) return failed(code, reasons.join("; "));
+  return partial(`${reasons.length} of ${errors.length} failed: ${reasons.join("; ")}.`);
+}
+
+function withPending(
+  sentence: string,
+  { pending_on: away }: { readonly pending_on: readonly string[] },
+): string {
+  return away.length === 0
+    ? sentence
+    : `${sentence} The change reaches ${away.join(", ")} when contact is restored.`;
+}
+
+function addedTarget({ name, created }: { readonly name: string; readonly created: boolean }): string {
+  return `Added ${name}${created ? "" : ", which already contains backups"}.`;
+}
+
+const unlessNoRollout = ({ rollout }: { readonly rollout: string | null }): Maybe =>
+  rollout === null && unchanged("There was nothing to do.");
+
+const rules: { readonly [Name in PageChange]: Rule<Name> } = {
+  setReplicas: {
+    says: ({ size }) => `The cluster now keeps ${size} copies. It makes the new copies in the background.`,
+    unless: ({ size, pools }) =>
+      pools.length === 0 && unchanged(`All data already has at least ${size} copies.`),
+  },
+  cancelJob: {
+    says: ({ state }) =>
+      state === "running" ? "The work stops at the next safe point." : "Dismissed the failure.",
+    unless: (job) => {
+      const { kind } = outcomeOfJob(job) ?? { kind: "failed" };
+      return kind !== "failed" && unchanged("The work has already ended.");
+    },
+  },
+  raiseFullRatio: { says: ({ until }) => `You can delete data until ${until}.` },
+  restoreFullRatio: {
+    says: () => "Restored the reserve.",
+    unless: (result) => !result.changed && unchanged("The reserve is not in use."),
+  },
+  repairCopies: {
+    says: () => "The repair has started.",
+    unless: ({ groups }) => groups.length === 0 && unchanged("No damaged copies are known."),
+  },
+  archiveCrashes: { says: () => "All crash reports are acknowledged." },
+
+  endFounding: { says: () => "New nodes now need your approval." },
+  bootstrap: { says: () => "This node is a member of a cluster." },
+  approve: { says: (nodes) => `Approved ${nodes.map(({ name }) => name).join(", ")}.` },
+  deny: { says: (nodes) => `Denied ${nodes.map(({ name }) => name).join(", ")}.` },
+  setAdmission: {
+    says: (_, { mode }) =>
+      mode === "approve" ? "New nodes now wait for your approval." : "Saved the rule for new nodes.",
+  },
+  maintenance: {
+    says: ({ node }, { status }) =>
+      status === "maintenance"
+        ? `You can now restart ${node} or switch it off. End the maintenance when the node is back.`
+        : `${node} is back in service.`,
+    unless: ({ node, done, steps, offline, unchanged: isSame }, request) => {
+      if (!done) {
+        const reason = steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
+        const verb = request?.status === "maintenance" ? "start" : "end";
+        return failed(
+          "MAINTENANCE_FAILED",
+          request ? `Maintenance of ${node} cannot ${verb}: ${reason}` : reason,
+        );
+      }
+      if (isSame) return unchanged(`${node} is not in maintenance${offline ? ", and is off" : ""}.`);
+      return offline && partial(`The maintenance has ended, and ${node} is still off. Switch the node on.`);
+    },
+  },
+  removeMember: { says: ({ name }) => `Removed ${name} from the cluster.` },
+  takeBack: {
+    says: ({ name }) => `${name} is back in the cluster.`,
+    unless: (result) => result.unchanged && unchanged(`${result.name} is already back in the cluster.`),
+  },
+  cancelRemoval: { says: ({ name }) => `${name} stays in the cluster.` },
+  shutDownCluster: { says: () => "The cluster has shut down." },
+  cancelShutdown: { says: () => "The cluster runs on every node that is on." },
+  restartService: { says: (_, __, node) => `Restarted the service on ${node}.` },
+  upgrade: { says: () => "The upgrade has finished." },
+
+  checkForUpdate: {
+    says: ({ available }) =>
+      available === null
+        ? "The check found no update."
+        : `The check found version ${shortBuild(available.build)}.`,
+  },
+  offerPackage: { says: () => "The package for a new machine is ready." },
+  inviteMachine: { says: () => "Created an invitation for one machine." },
+  setUpdatePolicy: {
+    says: (_, { isHeld }) => {
+      if (isHeld === undefined) return "Saved the update settings.";
+      return isHeld
+        ? "Updates are on hold. An update that has started continues."
+        : "Updates are allowed again.";
+    },
+  },
+  runUpdate: { says: () => "The update has started.", unless: unlessNoRollout },
+  rebootCluster: { says: () => "The reboot has started.", unless: unlessNoRollout },
+  undoUpdate: { says: () => "The nodes are returning to the previous version.", unless: unlessNoRollout },
+  cancelRollout: {
+    says: () => "The update or reboot is closed. No further step begins.",
+    unless: unlessNoRollout,
+  },
+
+  addDisks: {
+    says: ({ report }, _, node) =>
+      `Added ${report.map(({ path }) => (path.startsWith("/dev/") ? path : "a file")).join(", ")} in ${node}.`,
+    unless: ({ report }) =>
+      amongRows(
+        report.find(({ cause }) => cause)?.cause?.code ?? "PROGRAM_FAILED",
+        report.map(({ cause, error }) => cause?.message ?? error),
+      ),
+  },
+  wipeDisk: { says: ({ path }) => `Erased ${path}.` },
+  removeDisk: {
+    says: ({ osd }) => `Removed disk ${osd}.`,
+    unless: ({ osd, cleaned }) =>
+      !cleaned &&
+      partial(
+        `Removed disk ${osd}. The disk still contains your data. Its node erases the disk when the node is back.`,
+      ),
+  },
+  cancelDiskRemoval: { says: ({ osd }) => `Disk ${osd} stays in the cluster.` },
+  replaceDisk: {
+    says: ({ osd, newOsd }) =>
+      `Replaced disk ${osd}. ${newOsd === undefined ? "The cluster is copying the data to the new disk." : "The new disk has the data."}`,
+    unless: (result) => result.unchanged && unchanged(`Disk ${result.osd} is already on ${result.path}.`),
+  },
+  growDisks: {
+    says: () => "The cluster now counts the additional space.",
+    unless: ({ osds }) =>
+      osds.length === 0 && unchanged("The cluster already counts all space of its disks."),
+  },
+  vacateDisk: { says: ({ osd }) => `Disk ${osd} is ready to be replaced.` },
+  adoptDisks: {
+    says: ({ report }, _, node) => `Found ${counted(report.length, "disk")} of this cluster in ${node}.`,
+    unless: ({ report }) =>
+      report.length === 0
+        ? unchanged("The node has no unused disk of this cluster.")
+        : amongRows(
+            "PROGRAM_FAILED",
+            report.map((disk) => (disk.report === "Failure" ? disk.error : null)),
+          ),
+  },
+  restartOsd: { says: ({ osd }) => `Restarted disk ${osd}.` },
+  startOsd: { says: ({ osd }) => `Disk ${osd} is running.` },
+  acceptDisk: { says: () => "Accepted the disk's values." },
+  locateDisk: { says: ({ osd, on }) => `The light of disk ${osd} is ${on ? "on" : "off"}.` },
+
+  enableGateway: {
+    says: (_, { https }) =>
+      https
+        ? "S3 is now also served by HTTPS. Show the keys again to get the new settings."
+        : "The S3 service is on.",
+    unless: whereRunning,
+  },
+  enableIngress: {
+    says: ({ wanted }) => `The virtual IP is ${wanted?.vip?.split("/")[0]}.`,
+    unless: whereRunning,
+  },
+  createS3User: { says: ({ name }) => `Created the owner ${name}.` },
+  createS3Key: { says: ({ keys }) => `Created the key ${keys.at(-1)?.access_key}.` },
+  removeS3Key: { says: () => "Removed the key." },
+  removeS3User: { says: ({ name }) => `Removed ${name}.` },
+  createS3Bucket: {
+    says: ({ name }) => `Created the bucket ${name}.`,
+    unless: (result) =>
+      result.unchanged && unchanged(`The bucket ${result.name} already exists, and keeps its contents.`),
+  },
+  configureS3Bucket: { says: ({ name }) => `Saved ${name}.` },
+  abortS3Uploads: {
+    says: ({ aborted }) => `Deleted ${counted(aborted, "unfinished upload")}.`,
+    unless: ({ aborted }) => aborted === 0 && unchanged("The bucket has no unfinished uploads."),
+  },
+  removeS3Bucket: { says: ({ name }) => `Deleted the bucket ${name}.` },
+
+  createShare: {
+    says: ({ name }) => `Created the share ${name}.`,
+    unless: ({ name, applied, unchanged: exists }) => {
+      const sentence = exists
+        ? `The share ${name} already exists, and keeps its files.`
+        : `Created the share ${name}.`;
+      return applied ? exists && unchanged(sentence) : partial(`${sentence} The share is not in effect yet.`);
+    },
+  },
+  setShare: onceApplied(({ name }) => `Saved ${name}.`),
+  renameShare: onceApplied(({ name }) => `The share is now named ${name}.`),
+  repairShare: {
+    says: ({ repaired, renamed }) => `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`,
+    unless: ({ repaired, renamed }) => repaired + renamed === 0 && unchanged("No file needed a repair."),
+  },
+  emptyRecycleBin: { says: ({ name }) => `Emptied the recycle bin of ${name}.` },
+  importShare: {
+    says: ({ outcome }) => `Imported ${counted(outcome?.files ?? 0, "file")}.`,
+    unless: ({ plan, outcome }) => {
+      const { missing } = outcome ?? plan;
+      if (outcome !== null && missing > 0)
+        return partial(`The share lacks ${counted(missing, "item")} of the source.`);
+      return outcome === null && unchanged("Nothing was imported.");
+    },
+  },
+  setHomeFolders: {
+    says: (_, { enabled }) => (enabled ? "Every user has a home folder." : "New users get no home folder."),
+  },
+  removeShare: {
+    says: ({ name }, { delete_files }) =>
+      delete_files ? `Deleted ${name} and its files.` : `Removed ${name}. Its files are kept.`,
+    unless: ({ name, applied }) => !applied && partial(`Removed ${name}. The change is not in effect yet.`),
+  },
+  addUser: onceApplied(({ name }) => `Added ${name}.`),
+  setUserGroups: onceApplied(({ name }) => `Saved the groups of ${name}.`),
+  setUserPassword: {
+    says: (user) => `Changed the password of ${user.name}. ${connectionsText(user)}`,
+    unless: (user) =>
+      !user.applied && partial(`Changed the password of ${user.name}. ${connectionsText(user)}`),
+  },
+  removeUser: onceApplied(({ name }) => `Removed ${name}.`),
+
+  createFileSystem: { says: ({ name }) => `Created the file system ${name}.` },
+  createFolder: { says: ({ path }) => `The folder ${path} is ready.` },
+  enableNfs: { says: () => "The NFS service is on.", unless: whereRunning },
+  createExport: { says: ({ pseudo_path }) => `The cluster exports ${pseudo_path}.` },
+  removeExport: { says: ({ pseudo_path }) => `Removed ${pseudo_path}.` },
+
+  connectClient: {
+    says: ({ name }) => `The setup of ${name} is ready.`,
+    unless: (result) =>
+      result.unchanged &&
+      unchanged(`The client ${result.name} already exists, and keeps its storage and its key.`),
+  },
+  disconnectClient: { says: ({ name }) => `Disconnected ${name}. Its data is kept.` },
+
+  addAlertChannel: { says: ({ name }) => `Added ${name}. Choose “Test” to check the channel.` },
+  removeAlertChannel: { says: ({ name }) => `Removed ${name}.` },
+  testAlertChannels: {
+    says: (results) =>
+      `The server of ${results.map(({ name }) => name).join(", ")} accepted a test message. Check that it has arrived.`,
+    unless: (results) =>
+      amongRows(
+        "ALERT_NOT_DELIVERED",
+        results.map(({ name, error }) => (error === null ? null : `the test of ${name} failed: ${error}`)),
+      ),
+  },
+  silenceAlerts: {
+    says: ({ silencedUntil }) => (silencedUntil === null ? "Alerts are sent again." : "Alerts are silenced."),
+  },
+
+  addAccount: { says: (account) => withPending(`Added the account ${account.name}.`, account) },
+  resetAccount: { says: (account) => withPending(`${account.name} has a new password.`, account) },
+  setAccountRole: {
+    says: (account) => withPending(`The role of ${account.name} is now ${account.role}.`, account),
+  },
+  removeAccount: { says: (account) => withPending(`Removed the account ${account.name}.`, account) },
+  createPageAuthority: { says: () => "The cluster has a certificate." },
+  replacePageAuthority: { says: () => "Replaced the cluster's certificate." },
+
+  createSnapshot: { says: (_, { target }) => `Took a snapshot of ${target}.` },
+  removeSnapshot: {
+    says: ({ waits_for_copies: waits }) => `Deleted the snapshot.${waits ? ` ${waitsForCopiesText}` : ""}`,
+  },
+  releaseHolds: {
+    says: (_, { removed }) =>
+      `Released the holds.${removed ? "" : " Back up now, because the newest backup may still have the damaged files."}`,
+  },
+  purgeSnapshots: {
+    says: (result) => purgedSentences(result).join(" "),
+    unless: (result) => result.removed.length === 0 && unchanged(purgedSentences(result).join(" ")),
+  },
+  restoreSnapshot: {
+    says: ({ replaced, restored_to: to }) =>
+      `Restored ${replaced === undefined ? "" : `${counted(replaced, "file")} `}to ${to || "the top of the share"}.`,
+    unless: ({ skipped_count: skipped, damaged, replaced, deleted }) => {
+      if (skipped > 0 || damaged !== undefined) return partial("Some of the data could not be restored.");
+      return replaced === 0 && !deleted && unchanged("No file differed from the snapshot.");
+    },
+  },
+  setSnapshotPolicy: { says: () => "Saved the schedule." },
+  removeSnapshotPolicy: { says: () => "Turned the schedule off. The snapshots are kept." },
+
+  addBackupTarget: { says: addedTarget },
+  addBackupDisk: { says: addedTarget },
+  createBackupKey: { says: () => "The cluster has an SSH key for backups." },
+  removeBackupTarget: { says: ({ name }) => `Removed ${name}.` },
+  removeBackupDisk: { says: ({ disk }) => `Removed the disk ${disk}.` },
+  setBackupPlan: { says: ({ name }) => `Saved the plan of ${name}.` },
+  testBackupPassphrase: {
+    says: () => "The passphrase is correct.",
+    unless: ({ other_disks: others }) => others.length > 0 && partial("The passphrase fits only some disks."),
+  },
+  runBackup: { says: (_, { name }) => `The backup to ${name} is complete.` },
+  verifyBackup: { says: (_, { name }) => `The backups in ${name} have passed the check.` },
+  restoreBackup: {
+    says: ({ restored }) => `Restored ${restored.map(({ to }) => to).join(", ")}.`,
+    unless: ({ restored, skipped, access = [], unchanged: isSame }) => {
+      if (restored.length > 0) return undefined;
+      const reason = skipped[0]?.reason ?? "the cluster lacks nothing that the backup has";
+      if (access.length > 0) return partial(`No data was restored: ${reason}.`);
+      return isSame
+        ? unchanged(`Nothing was restored: ${reason}.`)
+        : failed("RESTORE_REFUSED", `nothing was restored: ${reason}`);
+    },
+  },
+};
+
+export type ChangeName = keyof typeof rules;
+export const changeNames = Object.keys(rules) as ChangeName[];
+
+/** The jobs that can succeed although their work has failed, as they do in MicroCeph. */
+const routesOfJobs: Readonly<Record<string, PageChange>> = {
+  "disk.add": "addDisks",
+  "disk.adopt": "adoptDisks",
+  "cluster.maintenance": "maintenance",
+  "backup.restore": "restoreBackup",
+};
+
+/** `node` is the name of the member that has answered. */
+export function outcomeOf<Name extends PageChange>(
+  name: Name,
+  result: ChangeResult<Name>,
+  request: Request<Name>,
+  node = "this node",
+): Outcome {
+  return shortfallOf(name, result, request) ?? changed(rules[name].says(result, request, node));
+}
+
+/** The outcome, unless it is a plain success. */
+export function shortfallOf<Name extends PageChange>(
+  name: Name,
+  result: ChangeResult<Name>,
+  request?: Request<Name>,
+): Outcome | undefined {
+  return rules[name].unless?.(result, request) || undefined;
+}
+
+/** Undefined while the job is running. `route` is the route that has started the job, if that is known. */
+export function outcomeOfJob(
+  { kind, state, error, result }: Pick<Job, "kind" | "state" | "error" | "result">,
+  route = routesOfJobs[kind],
+): Outcome | undefined {
+  if (state === "running") return undefined;
+  if (error !== null) return outcomeOfJobError(error);
+  // A viewer gets no results.
+  const shortfall = route && result !== null && shortfallOf(route, result as ChangeResult<PageChange>);
+  return shortfall || changed("");
+}
+
+/** Whether a route's reply is a job that the request has started. The reply of `cancelJob` is somebody else's job. */
+export function hasStartedJob(name: PageChange, reply: unknown): reply is Job {
+  return (
+    name !== "cancelJob" &&
+    typeof reply === "object" &&
+    reply !== null &&
+    "progress" in reply &&
+    "step" in reply
+  );
+}
