@@ -52,6 +52,7 @@ export function cluster(
     isModuleBroken: false,
     /** How often the module for schedules was enabled. */
     enablings: 0,
+    commands: [] as string[],
     isListingBroken: false,
     hasFileSystem: true,
     fileSystemName: "shares",
@@ -84,7 +85,8 @@ export function cluster(
     const [, group, , verb, , , name = ""] = words;
     if (words[0] === "versions")
       return { mgr: Object.fromEntries(state.managers.map((one) => [`ceph version ${one} (0a1b)`, 1])) };
-    if (group === "get" && !state.hasFileSystem)
+    state.commands.push(words.slice(0, 4).join(" "));
+    if (["get", "subvolume"].includes(group ?? "") && !state.hasFileSystem)
       throw refusedError(words, { errno: "ENOENT", message: "not found" });
     if (group === "module" && state.isModuleBroken)
       throw refusedError(words, { errno: "ENOENT", message: "cannot load" });

@@ -236,8 +236,9 @@ export class Scheduler {
     const node = cluster.deps.cephNode;
     const isUnchanged = (): boolean => isDeepStrictEqual(this.#policy(target), policy);
     // Storage can be missing for a while, so its absence never ends a policy. `endPoliciesOn` does that after a removal.
-    if (policy.fs !== null && !(await hasFileSystem(node, policy.fs, signal))) {
-      if (schedule !== null) throw new MicrocephError("NOT_FOUND", `there is no file system ${policy.fs}`);
+    const lacksFileSystem = async (): Promise<boolean> =>
+      policy.fs !== null && !(await hasFileSystem(node, policy.fs, signal));
+    if (schedule === null && (await lacksFileSystem())) {
       // The file system could return with Ceph's schedule, which must then be removed.
       this.#awaitedChanges.set(targetId(target), cluster.cephView.stamp);
       return;
@@ -262,6 +263,8 @@ export class Scheduler {
     // A failed listing must not keep a restore's hold or a longer retention from reaching Ceph. `slot` reports it.
     const listed = await store.names(signal).catch(() => null);
     if (listed !== null) this.#reportFuture(target, futureSnapshots(listed, cluster.deps.now()));
+    else if (await lacksFileSystem())
+      throw new MicrocephError("NOT_FOUND", `there is no file system ${policy.fs}`);
     const hasFuture = findFuture(cluster.document.view().services, target) !== undefined;
     const slot = async (canPrune: boolean): Promise<void> => {
       const now = cluster.deps.now();
@@ -287,7 +290,9 @@ export class Scheduler {
         await checks;
         return this.#held(target);
       };
-      await runSlot(store, schedule, { now, mayPrune, readHeld, signal });
+      const isTakenByCeph =
+        schedule.isRunByCeph && listed !== null && dueSnapshot(schedule, listed, now) === null;
+      if (!isTakenByCeph) await runSlot(store, schedule, { now, mayPrune, readHeld, signal });
       // If Ceph has taken the snapshot, a hold must suspend Ceph's schedule before the next slot.
       if (listed?.some((name) => originOf(name) === "scheduled") ?? true) await readHeld();
     };

@@ -213,6 +213,18 @@ describe("the schedule of a share", () => {
     expect(scheduleConditions(state.services)).toMatchObject([{ code: "SNAPSHOTS_STOPPED" }]);
   });
 
+  it("sends two commands for a snapshot that Ceph has taken", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("24h");
+    state.snapshots.push(scheduledName(Date.parse("2026-03-04T11:00:00Z")));
+    state.commands = [];
+    await advance(60);
+    expect(state.commands).toEqual([
+      "fs subvolume snapshot ls",
+      expect.stringContaining("snap-schedule status"),
+    ]);
+  });
+
   it("enables Ceph's module only while it is disabled", async () => {
     const { state, keep, advance } = cluster();
     await keep("24h");
