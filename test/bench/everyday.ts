@@ -58,12 +58,12 @@ class Survey {
   }
 
   async run(): Promise<Map<string, Result>> {
-    const subjects = await this.#subjects();
     const { page } = this.#page;
     // An open view would poll the daemon during the other measurements.
     const park = () => page.goto(new URL("/page.css", page.url()).href);
     await park();
     for (const channel of channels.filter((one) => parts.includes(one))) {
+      const subjects = await this.#subjects();
       for (const one of reads(subjects)) await this.#perform("read", channel, one);
       const fresh = `${this.#size}-${channel}-${seed}`;
       for (const one of changes({ ...subjects, fresh })) await this.#perform("work", channel, one);
@@ -82,6 +82,7 @@ class Survey {
       });
     }
     if (parts.includes("backup")) {
+      await this.#office.untilScheduled();
       await this.#perform("duration", "socket", backupRun);
       for (const one of [backupRun, ...sweeps]) await this.#perform("duration", "socket", one);
     }

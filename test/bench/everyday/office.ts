@@ -1,5 +1,6 @@
 // The cluster of the benchmark `everyday`: three members with a virtual IP, and a client host.
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { ApiClient } from "#api/client.ts";
 import { type Account, accountEntry, passwordKey, uidFor } from "#features/access/users/accounts.ts";
 import { ntHash } from "#features/access/users/nt-hash.ts";
@@ -15,6 +16,7 @@ import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { trio } from "#test/lab/support/healthy-trio.ts";
 import type { Lab } from "#test/lab/support/lab.ts";
 import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { workDuring } from "#test/lab/support/work-counter.ts";
 import type { Contents } from "./sizes.ts";
 
 export const clientHost = "n4";
@@ -91,16 +93,17 @@ export class Office {
     await this.lab.start("n1");
     const { name } = contents.users.at(-1) ?? { name: "" };
     await this.#untilServed(name, name);
-    await this.#untilScheduled(contents.shares.length);
     await this.cluster.settled("n1");
+    await this.untilScheduled();
   }
 
-  /** `share create` gives Ceph a share's schedule at once. Here the leader has to catch up, which would distort the figures. */
-  async #untilScheduled(count: number): Promise<void> {
-    const list = ["fs", "snap-schedule", "list", "/", "--recursive", "--fs=shares"];
-    const isDone = async (): Promise<boolean> =>
-      (await this.cluster.ceph("n1", ...list)).trim().split("\n").length >= count + 2;
-    await this.lab.waitFor("the snapshot schedules", isDone, { ...minutes(30), everyMs: 10_000 });
+  /** A new leader checks every snapshot policy, which would distort the figures. */
+  async untilScheduled(): Promise<void> {
+    const isDone = async (): Promise<boolean> => {
+      const work = await Promise.all(trio.map((node) => workDuring(this.lab, node, () => delay(15_000))));
+      return !work.some(({ cephCommands }) => cephCommands.some((one) => one.includes("snap-schedule")));
+    };
+    await this.lab.waitFor("the snapshot schedules", isDone, minutes(30));
   }
 
   async #fillCeph({ shares, users, images, snapshots }: Contents): Promise<string[]> {
