@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { Json } from "#ids/json.ts";
 import type { MergeRule } from "./merge-rule.ts";
+import { oncePerVersion } from "./once-per-version.ts";
 
 /** The document entries that features define for themselves, by key. */
 type Services = Readonly<Record<string, Json>>;
@@ -62,7 +63,11 @@ export class EntryKind<Value = unknown> {
   }
 
   /** The valid entries, by ID. */
-  all(services: Services): Map<string, Value> {
+  all(services: Services): ReadonlyMap<string, Value> {
+    return this.#all(services);
+  }
+
+  readonly #all = oncePerVersion((services) => {
     const entries = new Map<string, Value>();
     for (const key of Object.keys(services)) {
       const id = this.idIn(key);
@@ -70,7 +75,7 @@ export class EntryKind<Value = unknown> {
       if (id !== null && value !== undefined) entries.set(id, value);
     }
     return entries;
-  }
+  });
 
   /**
    * Stores an entry, or removes the entry if `value` is null. `id` may be omitted if `spec.idOf` derives it from the

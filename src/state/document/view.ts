@@ -58,7 +58,7 @@ function resolveTokens(tokens: Entries["tokens"]): Map<string, readonly JoinToke
 export function timeIndependentView(entries: Entries): TimeIndependentView {
   return {
     settings: record(entries.settings),
-    services: record(entries.services),
+    services: Object.freeze(record(entries.services)),
     labels: record(entries.labels),
     nodes: record(entries.nodes),
     tokens: record(resolveTokens(entries.tokens)),

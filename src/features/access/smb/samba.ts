@@ -122,9 +122,11 @@ export function checkSamba(node: Located): void {
   checkSocketLengths([join(files(node).work, "private/msg.sock/4194304")]);
 }
 
+const lastStored = new Map<string, StoredSamba>();
+
 /** Null if this node has no gateway. Throws STATE_CORRUPT. */
 export function readStored(node: Located): Promise<StoredSamba | null> {
-  return readPersisted(files(node).stored, storedSchema);
+  return readPersisted(files(node).stored, storedSchema, lastStored);
 }
 
 export async function writeStored(node: Located, stored: StoredSamba): Promise<void> {

@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { type Account, accountsOf, usableAccounts } from "#features/access/users/accounts.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admittedUsers, canWrite, type Grant } from "#features/storage/share-volumes/rights.ts";
 import { type Share, share } from "#features/storage/share-volumes/share-schema.ts";
 import { refOf, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { oncePerVersion } from "#state/document/once-per-version.ts";
 
 /** A share as the gateway serves it, with every user who has access named in one of the two lists. */
 export const servedShare = share
@@ -24,20 +24,23 @@ export interface Desired {
   readonly accounts: readonly Account[];
 }
 
-export function desiredOf(services: DesiredServices): Desired {
-  return {
+export const desiredOf = oncePerVersion(
+  (services): Desired => ({
     shares: sharesOf(services).filter(({ smb }) => smb),
     accounts: usableAccounts(accountsOf(services)),
-  };
-}
+  }),
+);
+
+/** A request that waits for the gateway compares the checksums five times a second. */
+const digests = new WeakMap<Desired | ServedShare, string>();
 
 export function desiredDigest(desired: Desired): string {
-  return hash("sha256", JSON.stringify(desired));
+  return digests.getOrInsertComputed(desired, () => hash("sha256", JSON.stringify(desired)));
 }
 
 /** Parsing orders the fields, so that a stored share and a computed share have the same checksum. */
 export function shareDigest(served: ServedShare): string {
-  return hash("sha256", JSON.stringify(servedShare.parse(served)));
+  return digests.getOrInsertComputed(served, () => hash("sha256", JSON.stringify(servedShare.parse(served))));
 }
 
 /** A share to which no account has access is omitted, because Samba reads an empty list of users as everybody. */

@@ -35,11 +35,11 @@ export async function readSharesIfChanged(
 async function totalsOf(
   { commands }: ReadingNode,
   shares: readonly Share[],
-  { signal }: ReadingCall,
+  reading: ReadingCall,
 ): Promise<string | null> {
   if (commands === null) return null;
   const names = [...new Set(shares.map(({ fs }) => fs))];
-  const call = { deadlineMs: totalTimeoutMs, signal };
+  const call = { ...reading, deadlineMs: totalTimeoutMs };
   return Promise.all(names.map((fs) => readSharesTotal(commands, fs, call))).then(
     (totals) => JSON.stringify([totals, shares.map(({ fs, path }) => [fs, path])]),
     () => null,

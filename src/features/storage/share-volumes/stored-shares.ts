@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
+import { oncePerVersion } from "#state/document/once-per-version.ts";
 import { withDeniedUsers } from "./rights.ts";
 import { shareMerge } from "./share-merge.ts";
 import { type Share, type ShareRef, share } from "./share-schema.ts";
@@ -73,12 +74,8 @@ function originalBearer(services: DesiredServices, name: string): Share | undefi
  * Two members can give one name to two shares at the same time. The name then stays with its original bearer or with the
  * older share, and the other share gets a number. `wanted` is the name that was stored.
  */
-function sharesWithStoredIds(services: DesiredServices): { share: Share; wanted: string }[] {
-  const stored = Object.keys(services).flatMap((key) => {
-    const id = shareEntry.idIn(key);
-    const hasId = id !== null && (services[key] as { id?: unknown } | null)?.id !== undefined;
-    return (hasId && shareEntry.get(services, id)) || [];
-  });
+const sharesWithStoredIds = oncePerVersion((services): readonly { share: Share; wanted: string }[] => {
+  const stored = [...shareEntry.all(services).values()].filter(({ id }) => id !== undefined);
   stored.sort((a, b) => (`${a.createdAt} ${a.id}` < `${b.createdAt} ${b.id}` ? -1 : 1));
   const bearers = new Map(stored.toReversed().map((one) => [shareId(one.name), one]));
   return stored.map((one) => {
@@ -88,9 +85,9 @@ function sharesWithStoredIds(services: DesiredServices): { share: Share; wanted:
     for (let number = 2; !isFree(name); number += 1)
       name = `${one.name.slice(0, 52).replace(/[ \p{Cs}]+$/u, "")} (${number})`;
     bearers.set(shareId(name), one);
-    return { share: { ...one, name }, wanted: one.name };
+    return { share: Object.freeze({ ...one, name }), wanted: one.name };
   });
-}
+});
 
 /** The shares that have lost their name to another share. Storing such a share makes its numbered name final. */
 export function displacedShares(services: DesiredServices): { share: Share; wanted: string }[] {

@@ -3,13 +3,16 @@ import { type Condition, defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
 import { allHolds, isRunning, type KnowsHolds } from "./holds.ts";
+import { findOutage } from "./scheduling/stored-outage.ts";
 import {
   type FutureSnapshots,
   findFuture,
   findProblem,
+  futureEntry,
   keepInEffect,
   policiesOf,
   policyRow,
+  problemEntry,
 } from "./scheduling/stored-policies.ts";
 import { storedTarget } from "./share-targets.ts";
 import { targetText, targetTitle } from "./target.ts";
@@ -59,6 +62,7 @@ const restoreIncomplete = defineCondition<{ title: string; snapshot: string; saf
 });
 
 export function scheduleConditions(services: DesiredServices): Condition[] {
+  if (problemEntry.all(services).size + futureEntry.all(services).size === 0) return [];
   const policies = policiesOf(services).filter((policy) => keepInEffect(services, policy) !== null);
   return policies.flatMap((policy) => {
     const target = storedTarget(services, policy);
@@ -78,6 +82,7 @@ export function scheduleConditions(services: DesiredServices): Condition[] {
 
 /** Policies that take snapshots less often during an outage. */
 export function slowdownConditions(services: DesiredServices): Condition[] {
+  if (!findOutage(services)?.every) return [];
   const slowed = policiesOf(services).flatMap((policy) => {
     const every = policyRow(services, policy)?.slowed_to;
     return every === undefined ? [] : { every, title: targetTitle(storedTarget(services, policy)) };

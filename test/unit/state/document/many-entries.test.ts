@@ -37,6 +37,13 @@ it("reads and validates only the changed entry, on the member that wrote it and 
   expect(validations.mock.calls.length).toBeLessThan(10);
 });
 
+it("collects the entries of a kind once for each version of the document", () => {
+  item.put(a.document, { size: 1, tags: [] }, "1");
+  expect(itemsOn(a)).toBe(itemsOn(a));
+  item.put(a.document, { size: 2, tags: [] }, "2");
+  expect(itemsOn(a).size).toBe(2);
+});
+
 it("does not let one reader change the entry that other readers get", () => {
   item.put(a.document, { size: 1, tags: ["kept"] }, "1");
   expect(() => itemsOn(a).get("1")?.tags.pop()).toThrow(TypeError);
