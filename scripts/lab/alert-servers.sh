@@ -1,12 +1,12 @@
 #!/bin/sh
-# Unpacks Debian's ntfy and the SMTP server aiosmtpd for the tests of alerts, and prints their directory. Nothing is
-# installed on the machine. The tests run both with the libraries and the Python of the lab's tree.
+# Unpacks Debian's ntfy and the SMTP servers aiosmtpd and Exim for the tests of alerts, and prints their directory. Nothing is
+# installed on the machine. The tests run them with the libraries and the Python of the lab's tree.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=scripts/lab/tree-tools.sh
 . "$here/tree-tools.sh"
 
-packages=ntfy,python3-aiosmtpd
+packages=ntfy,python3-aiosmtpd,exim4-daemon-light
 servers=$trees/alert-servers
 
 is_unpacked() { [ "$(cat "$servers/.packages" 2>/dev/null)" = "$packages" ]; }

@@ -1,8 +1,6 @@
 // Delivers alerts to Debian's ntfy and to the SMTP server aiosmtpd, which both listen on the loopback interface.
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
@@ -13,6 +11,7 @@ import { send } from "#features/monitoring/alerts/send.ts";
 import { run } from "#scripts/lab/run.ts";
 import { type Mail, smtpServer, unpackAlertServers } from "#test/lab/support/alert-receivers.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { freePort } from "#test/support/free-port.ts";
 
 const message: Message = {
   ...testMessage({ cluster: "home", node: "n1" }, 0),
@@ -91,7 +90,7 @@ labSuite("alerts to real servers", () => {
       await trustServer();
       expect(await mail(`smtp://me:wrong@${host}`)).toEqual({
         outcome: "failed",
-        error: expect.stringMatching(/: the server refused the login: 535 (?!.*wrong)/),
+        error: expect.stringMatching(/: the server refused the login \(535 (?!.*wrong)/),
       });
     });
 
@@ -105,10 +104,7 @@ labSuite("alerts to real servers", () => {
   });
 
   it("publishes to a protected ntfy topic, with a password or a token", async () => {
-    const probe = createServer().listen(0, "127.0.0.1");
-    await once(probe, "listening");
-    const host = `127.0.0.1:${(probe.address() as AddressInfo).port}`;
-    await once(probe.close(), "close");
+    const host = `127.0.0.1:${await freePort()}`;
     const ntfy = join(servers, "usr/bin/ntfy");
     const config = join(directory, "ntfy.yml");
     const settings = {

@@ -5,7 +5,7 @@ import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { ChannelKind, ChannelStatus } from "#features/monitoring/alerts/contract.ts";
 import { counted } from "#ids/counted.ts";
-import { call } from "../api.ts";
+import { call, Refusal } from "../api.ts";
 import { change } from "../change.ts";
 import { useAnswer } from "../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../kit/button.tsx";
@@ -14,6 +14,7 @@ import { Field, type Fields, Select } from "../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card, Empty, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
+import { mailServerUrl } from "../model/mail-server.ts";
 import { localTime } from "../model/words.ts";
 
 const kinds: Readonly<Record<ChannelKind, { title: string; example: string; hint: string }>> = {
@@ -176,11 +177,11 @@ function AddChannel(): VNode {
   );
 }
 
-/** Builds the URL, so that the user does not have to percent-encode a password. */
 function mailDestination(fields: Fields): { url: string; to: string; from?: string } {
-  const [server, user, from] = [fields.text("server"), fields.text("user"), fields.text("from")];
-  const login = user && `${encodeURIComponent(user)}:${encodeURIComponent(fields.raw("password"))}@`;
-  const url = `${server.endsWith(":465") ? "smtps" : "smtp"}://${login}${server}`;
+  const from = fields.text("from");
+  const url = mailServerUrl(fields.text("server"), fields.text("user"), fields.raw("password"));
+  if (url === null)
+    throw Refusal.at("server", `enter only the mail server's name and port, such as ${kinds.mail.example}`);
   return { url, to: fields.text("to"), ...(from !== "" && { from }) };
 }
 

@@ -39,7 +39,9 @@ export function gate(shared: SharedCluster): void {
     // Only n1 reaches the mail server, and another member may have sent an alert of its own since the test message.
     const errors = channels.map(({ lastAttempt }) => lastAttempt?.error);
     expect(
-      errors.filter((error) => error !== null && !error?.endsWith(`ECONNREFUSED 127.0.0.1:${smtp.port}`)),
+      errors.filter(
+        (error) => error !== null && !error?.includes(`:${smtp.port}: the server refuses connections`),
+      ),
     ).toEqual([]);
     expect(channels.flatMap(({ missingOn }) => missingOn)).toEqual([]);
     await cluster.run("n3", "alert", "test", "phone");

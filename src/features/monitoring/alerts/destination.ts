@@ -28,6 +28,12 @@ export function checkDestination({ kind, url: text, to, from }: Destination): vo
   } catch {
     refuse(`has an invalid user or password (${encodingHint})`);
   }
+  if (kind === "mail" && (url.username === "") !== (url.password === "")) {
+    const [given, missing] = url.username === "" ? ["password", "user"] : ["user", "password"];
+    throw new MicrocephError("USAGE", `the mail server's ${given} needs a ${missing}; give both or neither`, {
+      field: missing,
+    });
+  }
   if (kind === "ntfy" && !/\/[\w-]{1,64}$/.test(url.pathname)) refuse("does not end with a topic");
   if (kind === "gotify" && !(url.pathname.endsWith("/message") && url.searchParams.get("token"))) {
     refuse("lacks /message or the application's token");

@@ -1,8 +1,8 @@
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { messageOf } from "#errors/microceph-error.ts";
 import { trustedAuthorities } from "#process/trusted-authorities.ts";
 import { productVersion } from "#version/version.ts";
+import { connectionProblem, silentServer } from "./connection-problem.ts";
 import type { ChannelKind } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Message } from "./message.ts";
@@ -111,7 +111,7 @@ export function sendHttp(
           error: `${url.host} received the request but did not answer`,
         });
       }
-      const reason = signal.aborted ? "the connection timed out" : messageOf(error) || error.code;
+      const reason = signal.aborted ? silentServer : connectionProblem(error);
       resolve({ outcome: "failed", error: `cannot reach ${url.host}: ${reason}`.slice(0, 300) });
     });
     request.end(content?.bytes);

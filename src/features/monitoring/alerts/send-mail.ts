@@ -1,5 +1,9 @@
+import { once } from "node:events";
+import { connect, isIPv6, type Socket } from "node:net";
+import { hostname } from "node:os";
 import type { NodemailerError } from "nodemailer";
 import { trustedAuthorities } from "#process/trusted-authorities.ts";
+import { connectionProblem, silentServer } from "./connection-problem.ts";
 import type { Destination } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
 import { credentialsOf } from "./destination.ts";
@@ -18,9 +22,25 @@ export async function sendMail(
   const secure = url.protocol === "smtps:" || url.port === "465";
   const { to = "" } = destination;
   const from = destination.from ?? (auth?.user.includes("@") ? auth.user : to);
+  const host = url.hostname.replace(/^\[|\]$/g, "");
+  const port = Number(url.port) || (secure ? 465 : auth === null ? 25 : 587);
+  const failed = (error: unknown): Delivery => {
+    const reason = signal.aborted ? silentServer : reasonOf(error as NodemailerError);
+    const safe = auth?.pass ? withoutPassword(reason, auth.pass) : reason;
+    return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 400) };
+  };
+  // The greeting needs the connection's own address.
+  const connection = connect({ host, port, signal }).on("error", () => undefined);
+  try {
+    await once(connection, "connect");
+  } catch (error) {
+    return failed(error);
+  }
   const transport = createTransport({
-    host: url.hostname.replace(/^\[|\]$/g, ""),
-    port: Number(url.port) || (secure ? 465 : auth === null ? 25 : 587),
+    host,
+    port,
+    connection,
+    name: greetingName(connection),
     secure,
     // A password is sent only to a verified server. Without one, encryption is opportunistic (RFC 7435).
     requireTLS: auth !== null,
@@ -55,12 +75,18 @@ export async function sendMail(
     if (signal.aborted && isHandedOver) {
       return { outcome: "unconfirmed", error: `${url.host} received the mail but did not answer` };
     }
-    const reason = signal.aborted ? "the server did not answer in time" : reasonOf(error as NodemailerError);
-    const safe = auth?.pass ? withoutPassword(reason, auth.pass) : reason;
-    return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 300) };
+    return failed(error);
   } finally {
     transport.close();
+    connection.destroy();
   }
+}
+
+/** A qualified host name, or else the address in brackets (RFC 5321, section 4.1.4). Strict relays refuse `localhost`. */
+function greetingName({ localAddress = "" }: Socket): string {
+  const name = hostname();
+  if (name.includes(".") && !/^localhost\.|\.(?:local|localdomain)$|^[\d.]+$/.test(name)) return name;
+  return isIPv6(localAddress) ? `[IPv6:${localAddress.replace(/%.*/, "")}]` : `[${localAddress}]`;
 }
 
 /** The answer to a failed login can quote the credentials, also in the Base64 form in which they were sent. */
@@ -69,9 +95,24 @@ function withoutPassword(text: string, password: string): string {
   return text.replace(/[A-Za-z0-9+/]{4,}=*/g, hide).replaceAll(password, "***");
 }
 
-function reasonOf({ code, command, message, response }: NodemailerError): string {
+function reasonOf(error: NodemailerError): string {
+  const { code, command, response, responseCode = 0 } = error;
+  if (response === undefined) return connectionProblem(error);
+  const quoting = (cause: string, remedy: string): string =>
+    `${cause} (${response.replace(/\s+/g, " ").slice(0, 150)}); ${remedy}`;
+  // RFC 3463 has the codes X.2.2 for a full mailbox and X.3.1 for a full server.
+  if ([452, 552].includes(responseCode) || /^\d+[ -][45]\.(?:2\.2|3\.1) /.test(response))
+    return quoting("the server or the mailbox is full", "free some space there");
+  if (responseCode >= 400 && responseCode < 500 && command !== "STARTTLS")
+    return quoting("the server accepts no mail at the moment", "try again later, or check the server's log");
+  if (command === "STARTTLS")
+    return "the server does not offer TLS, so the password was not sent; use a port that has TLS, such as 587 or 465";
   if (code === "EAUTH")
-    return `the server refused the login: ${(response ?? message).replace(/[\r\n]+/g, " ")}`;
-  if (command === "STARTTLS") return "the server does not offer TLS, so the password was not sent";
-  return message.replace(/\s+/g, " ");
+    return quoting("the server refused the login", "add the channel again with the right user and password");
+  if (code === "EENVELOPE")
+    return quoting(
+      "the server refused the sender or the recipient",
+      "check both addresses, and whether the server needs a user and a password",
+    );
+  return quoting("the server refused the mail", "check the server's log, or use another server");
 }

@@ -26,6 +26,8 @@ it.each<[Destination, string]>([
   [{ kind: "mail", url: "smtp://me:25/s3cret@host.example", to }, "percent-encode"],
   [{ kind: "mail", url: "smtp://me:s3cret@host.example?sendmail=true", to }, "unexpected text"],
   [{ kind: "mail", url: "smtp://me:s3cret@host.example" }, "needs a recipient"],
+  [{ kind: "mail", url: "smtp://:s3cret@host.example", to }, "password needs a user"],
+  [{ kind: "mail", url: "smtp://me@host.example", to }, "user needs a password"],
   [{ kind: "webhook", url: "https://host.example/s3cret", to }, "only a mail channel"],
 ])("refuses %j without quoting it", (given, reason) => {
   expect(() => checkDestination(given)).toThrow(reason);
