@@ -762,8 +762,7 @@ export const errorCodes = {
     exit: 3,
     meaning:
       "The backup disk is not mounted, or the server does not answer or refuses the credentials. Earlier backups are intact.",
-    remedy:
-      "Mount the disk, or check the URL and the network. To replace the credentials of a backup target, repeat `microceph backup target add NAME URL`.",
+    remedy: "Check that the backup disk is connected, or that the server is running, and try again.",
   },
   BACKUP_TARGET_FULL: {
     http: 507,
@@ -975,7 +974,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "The server of an alert channel did not accept a test message.",
     remedy:
-      "Check that this node can reach the server. To correct a URL or a password, remove the channel and add it again.",
+      "Remove the cause, and test the channel again. To correct a URL or a password, remove the channel and add it again.",
   },
   UNSUPPORTED_BY_PEER: {
     http: 501,

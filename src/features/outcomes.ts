@@ -65,8 +65,8 @@ function withPending(
     : `${sentence} The change reaches ${away.join(", ")} when contact is restored.`;
 }
 
-function addedTarget({ name, created }: { readonly name: string; readonly created: boolean }): string {
-  return `Added ${name}${created ? "" : ", which already contains backups"}.`;
+function addedTarget({ name, created, sftp }: ChangeResult<"addBackupTarget">): string {
+  return `Added ${name}${sftp?.path ? ` at ${sftp.path}` : ""}${created ? "" : ", which already contains backups"}.`;
 }
 
 const unlessNoRollout = ({ rollout }: { readonly rollout: string | null }): Maybe =>
@@ -339,6 +339,14 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   removeBackupTarget: { says: ({ name }) => `Removed ${name}.` },
   removeBackupDisk: { says: ({ disk }) => `Removed the disk ${disk}.` },
   setBackupPlan: { says: ({ name }) => `Saved the plan of ${name}.` },
+  setBackupCredentials: {
+    says: ({ name }, { host_key }) =>
+      host_key === undefined
+        ? `${name} uses the new credentials, and the server accepts them.`
+        : `${name} trusts the new host key.`,
+    unless: ({ name, changed }) =>
+      !changed && unchanged(`Nothing was changed, and the server of ${name} works.`),
+  },
   testBackupPassphrase: {
     says: () => "The passphrase is correct.",
     unless: ({ other_disks: others }) => others.length > 0 && partial("The passphrase fits only some disks."),

@@ -410,6 +410,19 @@ export const remedies = {
     command: ({ name, kind, url }: Client & { readonly url: string }) =>
       sh`microceph backup target add ${name} ${url}` + (kind === "s3" ? " --access-key KEY" : ""),
   },
+  setBackupCredentials: {
+    button: "Change credentials",
+    command: ({ name }: Named) => sh`microceph backup target set-credentials ${name} --access-key KEY`,
+  },
+  acceptHostKey: {
+    button: "Review the host key",
+    command: ({ name, key }: Named & { readonly key: string }) =>
+      sh`microceph backup target accept-host-key ${name} ${key}`,
+  },
+  forgetBackups: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph backup forget SOURCE --from ${name}`,
+  },
   setBackupPassphrase: {
     view: "backups",
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
@@ -563,6 +576,8 @@ export const remedies = {
     // chrony replaces systemd-timesyncd. It corrects a large difference at once only when it starts.
     command: "apt-get install --yes chrony && systemctl enable chrony && systemctl restart chrony",
   },
+  listHostKeys: { ...onHost, command: "cat /etc/ssh/ssh_host_*_key.pub | ssh-keygen -lf -" },
+  updateAuthorities: { ...onHost, command: "update-ca-certificates" },
   showFreeSpace: { ...onHost, command: "df -h" },
   showListeners: { ...onHost, command: "ss -ltnp" },
   showOutOfMemory: { ...onHost, command: "journalctl -k --grep oom" },

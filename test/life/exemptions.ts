@@ -72,6 +72,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "emptyRecycleBin",
     ],
     ...[
+      "setBackupCredentials",
       "setBackupPassphrase",
       "testBackupPassphrase",
       "removeBackupDisk",

@@ -95,7 +95,7 @@ rootSuite("backups to an SFTP server", "mounts", () => {
     );
     await server.sh('kill "$(cat /run/sshd.pid)"');
     expect(await on("n2").refusal("microceph backup run nas")).toMatch(
-      /Connection refused.*BACKUP_TARGET_UNREACHABLE|BACKUP_TARGET_UNREACHABLE.*Connection refused/s,
+      /refuses connections.*BACKUP_TARGET_UNREACHABLE/s,
     );
   });
 
@@ -118,7 +118,7 @@ rootSuite("backups to an SFTP server", "mounts", () => {
     // A runner probes its servers when it starts, and then only once an hour.
     await lab.kill("n1", "daemon");
     await lab.start("n1");
-    await untilReported(/backups to far have stopped.*Connection refused/);
+    await untilReported(/backups to far have stopped.*refuses connections/);
     await on("n3").attachDisk("50M");
     await on("n3").sh("microceph backup target remove far; microceph backup target add usb /mnt/usb/backup");
     await lab.waitFor("n1 to know the target", () => on("n1").target("usb"), minutes(1));

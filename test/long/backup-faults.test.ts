@@ -235,7 +235,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
       printf 'listen p%s\\n bind 127.0.0.2:%s\\n server gateway 127.0.0.2:%s\\n' 1 9080 80 2 9443 443 >>/mnt/nas.cfg
       haproxy -D -f /mnt/nas.cfg </dev/null >/dev/null 2>&1`);
     const [plain, secure] = ["http://127.0.0.2:9080", "https://127.0.0.2:9443"];
-    expect(await host.refusal(add("mistaken", plain))).toMatch(/key.*BACKUP_TARGET_UNREACHABLE/s);
+    expect(await host.refusal(add("mistaken", plain))).toMatch(/BACKUP_TARGET_UNREACHABLE.*key/s);
     await host.sh(`
       openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=nas -addext subjectAltName=IP:127.0.0.2 \\
         -keyout /mnt/nas.key -out /mnt/nas.crt

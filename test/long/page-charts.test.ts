@@ -486,21 +486,20 @@ rootSuite("backup disks, SSH keys and single files on the web page", "block devi
       mkdir -p /run/sshd; ssh-keygen -q -t ed25519 -N '' -f /mnt/host-key; : >/mnt/keys
       /usr/sbin/sshd -f /dev/null -h /mnt/host-key -p 2222 -o AuthorizedKeysFile=/mnt/keys -o StrictModes=no \\
         -o PerSourcePenalties=no -o 'Subsystem=sftp internal-sftp'`);
-    const place = `//root@${(await lab.node("n1")).ip}:2222//mnt/nas`;
+    const { ip } = await lab.node("n1");
+    const place = `//root@${ip}:2222//mnt/nas`;
     await beginTarget("nas");
     await web.dialog.getByText("Another server, by SFTP").click();
-    await web.fill({ "User, server and folder": place });
+    await web.fill({ Server: ip, Port: "2222", User: "root", Folder: "/mnt/nas" });
     await web.button("Show the public key").click();
     const key = await web.dialog.locator(".copy code").innerText();
     expect(key).toMatch(/^ssh-ed25519 \S+ microceph-\w+$/);
     await web.inspect("backup-key");
-    expect(await host.refusal(`microceph backup target add nas sftp:${place}`)).toContain(
-      `try again: ${key}`,
-    );
+    expect(await host.refusal(`microceph backup target add nas sftp:${place}`)).toContain(key);
     await host.sh(`echo '${key}' >/mnt/keys`);
     await web.submit();
     expect(await host.sh("ls /mnt/nas")).toContain("config");
     await host.sh("microceph backup target remove nas");
-    expect(await host.sh("ceph config-key ls")).not.toMatch(/ssh-key|backup\/disk-/);
+    expect(await host.sh("ceph config-key ls")).not.toMatch(/backup\/disk-/);
   });
 });

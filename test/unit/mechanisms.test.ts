@@ -201,7 +201,6 @@ const jobs: readonly Job[] = [
       "features/protection/backup/disks/disk-mounts.ts": foreignWords,
       "features/protection/backup/restic/restic-errors.ts": foreignWords,
       "features/protection/backup/sources/image-sources.ts": foreignWords,
-      "features/protection/backup/targets/ssh-key.ts": foreignWords,
       "features/protection/replication/file-replication.ts": foreignWords,
       "features/protection/replication/site-rbd.ts": foreignWords,
       "features/storage/capacity/holds/records.ts": foreignWords,

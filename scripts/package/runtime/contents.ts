@@ -60,7 +60,7 @@ export const runtimePrograms: readonly string[] = [
  */
 export const hostTools: readonly string[] = `
   blkid cryptsetup dmsetup flock ip losetup modinfo modprobe mount mountpoint partx pgrep ping pkill ps setpriv setsid
-  sfdisk smartctl ss ssh ssh-keygen umount unshare wipefs`
+  sfdisk sftp smartctl ss ssh ssh-keygen ssh-keyscan umount unshare wipefs`
   .trim()
   .split(/\s+/);
 

@@ -13,6 +13,7 @@ import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Prose } from "../kit/layout.tsx";
 import { linkTo } from "../router.ts";
 import { AddCopy } from "./add-copy.tsx";
+import { AcceptHostKey, ChangeCredentials } from "./backups/backups-credentials.tsx";
 import { AbortUploads } from "./buckets/bucket-dialogs.tsx";
 import { AddDisk } from "./disks/disk-add.tsx";
 import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
@@ -146,6 +147,10 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return opens(<EmptyRecycleBin name={args.name} />);
     case "showShareUsage":
       return opens(<ShareUsage name={args.name} />);
+    case "setBackupCredentials":
+      return opens(<ChangeCredentials name={args.name} kind="s3" />);
+    case "acceptHostKey":
+      return opens(<AcceptHostKey name={args.name} fingerprint={args.key} />);
     case "abortUploads":
       return opens(<AbortUploads bucket={args.name} />);
     case "purgeSnapshots":

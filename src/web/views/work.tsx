@@ -52,6 +52,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "backup.find": "Searching for a file",
   "backup.relay": "Waiting for a backup task on another node",
   "backup.forget": "Deleting backups",
+  "backup.credentials": "Changing the credentials of a backup target",
   "backup.passphrase": "Changing the passphrase of a backup",
   "disk.grow": "Enlarging a disk",
   "s3.user.remove": "Removing an S3 user",

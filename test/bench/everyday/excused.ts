@@ -34,7 +34,7 @@ export const excused: Readonly<Record<string, string>> = {
     disableLanName setUpdatePolicy changeConfig resetConfig setClientConfig resetClientConfig rekeyClient
     setting keepOlderKey createKernelKey removeKernelKey setLogLevel createPool removePool createFileSystem
     removeFileSystem createFolder createExport removeExport setHomeFolders addBackupTarget addBackupDisk
-    createBackupKey removeBackupTarget removeBackupDisk setBackupPassphrase backup`,
+    createBackupKey removeBackupTarget removeBackupDisk setBackupCredentials setBackupPassphrase backup`,
   "they would delete what other cases read": "purgeSnapshots forgetBackupSources",
   "it needs a secret from an earlier reply, and does the work of `createS3Key` in reverse": "removeS3Key",
 };

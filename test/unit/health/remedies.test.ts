@@ -48,6 +48,7 @@ const args = {
 };
 /** The arguments that the CLI restricts. */
 const restricted: Partial<Record<RemedyKind, object>> = {
+  acceptHostKey: { key: "SHA256:abc" },
   enableDaemon: { name: "mds" },
   fixVirtualIp: { address: "192.0.2.140" },
   serviceHelp: { name: "nfs" },

@@ -29,7 +29,15 @@ const failedDisk = osdExited(3, "Unexpected IO error.");
 it("shows names and the errors of other programs unchanged", () => {
   const error = "Host key verification failed; if the share members is full, run: microceph doctor";
   const incident = incidentAfter(
-    raised(backupFailed.raise({ name: "replica", at: "2026-03-01T02:00:00Z", error })),
+    raised(
+      backupFailed.raise({
+        name: "replica",
+        kind: "directory",
+        url: "/mnt/usb",
+        at: "2026-03-01T02:00:00Z",
+        error,
+      }),
+    ),
   );
   const { title, advice } = incident.plain;
   expect(title).toBe("The backup to replica failed at 2026-03-01 02:00 UTC.");

@@ -302,6 +302,9 @@ export const pageCalls = {
   setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout", "confirmed"], {
     confirm: ({ keep, confirmed }) => (keep === undefined && !confirmed ? null : "keep only these"),
   }),
+  setBackupCredentials: change(["name", "access_key", "secret_key", "region", "ssh_key", "host_key"], {
+    confirm: ({ host_key }) => (host_key === undefined ? null : "trust this key"),
+  }),
   testBackupPassphrase: change(["name", "passphrase"]),
   runBackup: change(["name"]),
   verifyBackup: change(["name"]),

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { say } from "#health/text.ts";
 import { jsonIn } from "#ids/json.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -11,6 +12,8 @@ import { requireBackupDisk } from "./disks/backup-disk.ts";
 import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";
 import { Repository, type Secrets, secrets } from "./restic/repository.ts";
 import { requirePrograms } from "./restic/required-programs.ts";
+import { faultIn, serverFault } from "./restic/restic-errors.ts";
+import { faultAdvice, type Place, spellingAdvice } from "./targets/fault-advice.ts";
 import type { Location } from "./targets/location.ts";
 import { keyForms, tryForms } from "./targets/passphrase-forms.ts";
 import { disksIn, stateEntry, type Target } from "./targets/stored-targets.ts";
@@ -66,7 +69,10 @@ export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string):
 }
 
 /** Without a key, restic would look for credentials elsewhere on the host and in the network. Throws USAGE. */
-export function checkCredentials({ kind }: Pick<Location, "kind">, given: Credentials): void {
+export function checkCredentials(
+  { kind }: Pick<Location, "kind">,
+  given: Omit<Credentials, "passphrase">,
+): void {
   const refuse = (text: string): never => {
     throw new MicrocephError("USAGE", text);
   };
@@ -85,13 +91,27 @@ export function hostOf({ options }: Pick<MemberContext, "options">): string {
 /** Throws MISSING_PROGRAM. */
 export async function useRepository<T>(
   { daemon, signal }: NodeAccess,
-  access: { location: Pick<Location, "kind" | "url">; secrets: Secrets; limitBytes?: number | null },
+  access: { location: Place; secrets: Secrets; limitBytes?: number | null },
   work: (repository: Repository) => Promise<T>,
 ): Promise<T> {
   await requirePrograms(access.location, daemon.settings);
   return withDiskMounted({ url: access.location.url, node: daemon.settings.name, signal }, (onDisk) =>
     Repository.use({ ...access, directory: join(daemon.settings.stateDir, "backup"), signal: onDisk }, work),
-  );
+  ).catch((error: unknown) => {
+    throw withAdvice(error, access.location);
+  });
+}
+
+function withAdvice(error: unknown, place: Place): unknown {
+  const fault = faultIn(error);
+  if (!isMicrocephError(error) || fault === undefined) return error;
+  // An address that is being typed may have led to another port or directory than the owner meant.
+  const isMisled = place.name === undefined && ["offline", "missing"].includes(fault.kind);
+  const spellings = isMisled ? spellingAdvice(place.url) : null;
+  const advice = faultAdvice(fault, place, say`try again`);
+  if (advice === null) return error;
+  const hint = spellings ? say`${advice}. The address is also ambiguous: ${spellings}` : advice;
+  return new MicrocephError(error.code, error.message, { cause: error, data: error.data, hint });
 }
 
 /**
@@ -100,8 +120,8 @@ export async function useRepository<T>(
  */
 export async function useEnteredRepository<T>(
   node: NodeAccess,
-  { location, secrets: given }: { location: Pick<Location, "kind" | "url">; secrets: Credentials },
-  work: (repository: Repository, secrets: Credentials) => Promise<T>,
+  { location, secrets: given }: { location: Place; secrets: Secrets },
+  work: (repository: Repository, secrets: Secrets) => Promise<T>,
 ): Promise<T> {
   return tryForms(keyForms(given.passphrase), (passphrase) => {
     const secrets = { ...given, passphrase };
@@ -115,10 +135,12 @@ export async function useEnteredRepository<T>(
 
 /** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
 export async function requireSameRepository(
-  { name, url, repositoryId }: Target,
+  { name, kind, url, repositoryId }: Target,
   repository: Repository,
 ): Promise<void> {
   if (repositoryId === undefined || repositoryId === (await repository.id())) return;
+  if (kind !== "directory")
+    throw serverFault(url, "it holds another repository than when it was added", { kind: "missing" });
   throw new MicrocephError(
     "BACKUP_TARGET_UNREACHABLE",
     `${url} holds another repository than when the backup target ${name} was added`,

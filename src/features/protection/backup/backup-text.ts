@@ -82,7 +82,7 @@ export function targetTable(targets: readonly BackupTarget[]): Table {
 }
 
 export function planText(target: ChangedTarget): string {
-  const { name, url, node, plan, running } = target;
+  const { name, url, node, plan, running, sftp, warning } = target;
   const every = (seconds: number | null): string =>
     seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
   const withError = (outcome: BackupTarget["last_backup"]): string => {
@@ -96,6 +96,13 @@ export function planText(target: ChangedTarget): string {
       : `; to attach to this job and see its progress, run \`microceph backup ${running.operation === "backup" ? "run" : "verify"} ${name}\``;
   const rows = [
     ["Target", `${name}: ${url} (backups run on ${node})`],
+    ...(sftp
+      ? [
+          ["Directory", sftp.path === null ? "unknown" : `${sftp.path} on the server`],
+          ["SSH key", sftp.public_key],
+        ]
+      : []),
+    ...(warning ? [["Warning", warning.error]] : []),
     ["Contents", `everything${plan.exclude.length === 0 ? "" : ` except ${plan.exclude.join(", ")}`}`],
     ["Schedule", every(plan.every_seconds) + at],
     ["Keep", plan.keep],
@@ -143,7 +150,11 @@ export function addedText(target: BackupTarget & { readonly created: boolean }):
   const found = target.created
     ? "Created the repository. Keep its passphrase outside this cluster: without it, nobody can restore the backup."
     : "Opened the existing repository.";
-  return `${found}\n\n${planText(target)}\nTo back up now, run: microceph backup run ${target.name}\n`;
+  return `${found}\n\n${planText(target)}\n${backUpNow(target.name)}`;
+}
+
+export function backUpNow(name: string): string {
+  return `To back up now, run: microceph backup run ${name}\n`;
 }
 
 export function passphraseText({

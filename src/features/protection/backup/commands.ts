@@ -4,11 +4,12 @@ import { confirmOption } from "#cli/option-values.ts";
 import { readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { shortfallOf } from "#features/outcomes.ts";
+import { outcomeOf, shortfallOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import {
   addedText,
   backedUpText,
+  backUpNow,
   backupTable,
   contentsTable,
   passphraseText,
@@ -20,7 +21,14 @@ import {
 import type { Layout } from "./contract.ts";
 import { needsFormatting } from "./disks/disk-consent.ts";
 import { findFiles } from "./finding/find-command.ts";
-import { warnIfComposed, withCredentialOptions, withCredentials } from "./targets/ask-credentials.ts";
+import {
+  readS3Keys,
+  readSshKey,
+  warnIfComposed,
+  withCredentialOptions,
+  withCredentials,
+  withKeyOptions,
+} from "./targets/ask-credentials.ts";
 
 const targetHelp = "backup target (default: the only one)";
 const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";
@@ -84,6 +92,27 @@ export const commands: CliCommand[] = [
           `Removed ${disk === undefined ? "" : `the disk ${disk} from `}the backup target ${name}. Its backups are kept. To restore from them, you need the passphrase. A disk that has missed a change of the passphrase still needs the old one.\n`,
       ),
     ),
+
+  withKeyOptions(
+    command(
+      "backup target set-credentials",
+      "Replace the S3 keys or the SSH key of a backup target",
+    ).argument("[name]", targetHelp),
+  ).run(async (session, given, options) => {
+    const { client } = session;
+    const name = await chosenTarget(session, given);
+    const url = (await client.backupTargets()).find((one) => one.name === name)?.url ?? "";
+    const keys = {
+      ssh_key: await readSshKey(session, url, options),
+      ...(await readS3Keys(session, options)),
+    };
+    await setCredentials(session, { name, ...keys });
+  }),
+
+  command("backup target accept-host-key", "Trust the new SSH host key of a backup target's server")
+    .argument("<name>", "backup target whose server has a new host key")
+    .argument("<fingerprint>", "fingerprint of the new key, which begins with SHA256:")
+    .run((session, name, fingerprint) => setCredentials(session, { name, host_key: fingerprint })),
 
   command("backup target set-passphrase", "Replace the passphrase of a backup target's repository")
     .argument("[name]", targetHelp)
@@ -244,6 +273,16 @@ export const commands: CliCommand[] = [
     if (outcome?.kind === "failed") session.conclude(outcome);
   }),
 ];
+
+async function setCredentials(
+  { client, printResult }: Session,
+  request: Parameters<Session["client"]["setBackupCredentials"]>[0],
+): Promise<void> {
+  await printResult(
+    client.setBackupCredentials(request),
+    (result) => `${outcomeOf("setBackupCredentials", result, request).text} ${backUpNow(request.name)}`,
+  );
+}
 
 /** Throws NOT_FOUND, USAGE. */
 async function chosenTarget(

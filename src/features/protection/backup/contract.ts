@@ -59,7 +59,19 @@ const planChange = z.strictObject({
 });
 export type PlanChange = Shape<typeof planChange>;
 
-export const outcome = z.object({ at: time, error: z.string().nullable() });
+export const fault = z.object({
+  kind: z.string().describe("the cause of the error, such as offline, key-refused, host-key or full"),
+  key: z.string().optional().describe("the refused public key, or the fingerprint of the new host key"),
+});
+export type Fault = Shape<typeof fault>;
+
+export const sftpServer = z.object({
+  path: z.string().nullable().describe("the repository's full path on the server; null if it is unknown"),
+  public_key: z.string().describe("the SSH key with which the cluster signs in"),
+});
+export type SftpServer = Shape<typeof sftpServer>;
+
+export const outcome = z.object({ at: time, error: z.string().nullable(), fault: fault.exactOptional() });
 export const operation = z.enum(["backup", "verify"]);
 export type Operation = z.output<typeof operation>;
 
@@ -111,6 +123,11 @@ const backupTarget = z.object({
   last_backup: outcome.nullable().describe("the last attempt"),
   last_success_at: time.nullable().describe("when the last complete backup began"),
   last_verify: outcome.nullable(),
+  warning: z
+    .object({ error: z.string(), fault: fault.exactOptional() })
+    .optional()
+    .describe("why the next backup would fail, or why old backups cannot be deleted"),
+  sftp: sftpServer.optional(),
   disks: z.array(targetDisk).optional().describe("the disks that take turns, if there are several"),
 });
 export type BackupTarget = Shape<typeof backupTarget>;
@@ -406,6 +423,23 @@ export const dataBackupEndpoints = {
     params: targetParams,
     body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
     result: passphraseResult,
+  },
+  setBackupCredentials: {
+    summary:
+      "Replace the keys for a backup server, or accept its new SSH host key; the job's result: {name, changed}",
+    params: targetParams,
+    body: z.strictObject({
+      ...credentials.omit({ passphrase: true }).shape,
+      host_key: z
+        .string()
+        .regex(/^SHA256:[\w+/]{43}$/, "must be a fingerprint that begins with SHA256:")
+        .optional()
+        .describe(
+          "for SFTP: the fingerprint of the server's new host key; the cluster's own key is then kept",
+        ),
+      origin,
+    }),
+    result: z.object({ name: z.string(), changed: z.boolean() }),
   },
   testBackupPassphrase: {
     summary: "Compare a passphrase with the one that the cluster uses for a backup target",

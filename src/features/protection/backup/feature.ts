@@ -14,6 +14,7 @@ import {
   listBackups,
   showBackup,
   showFiles,
+  startCredentialsChange,
   startForgetting,
   startOperation,
   startPassphraseChange,
@@ -29,6 +30,7 @@ import { forgetJob } from "./saving/forget.ts";
 import { backupConditions } from "./schedule.ts";
 import { originEntry } from "./sources/identity.ts";
 import { applyPendingRules, setPlan } from "./targets/change-plan.ts";
+import { credentialsJob } from "./targets/credentials-job.ts";
 import { backupDependents } from "./targets/dependents.ts";
 import { testPassphrase } from "./targets/passphrase.ts";
 import { passphraseJob } from "./targets/passphrase-job.ts";
@@ -63,7 +65,17 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     partialCopyEntry,
     originEntry,
   ],
-  jobs: [backupJob, verifyJob, restoreJob, forgetJob, passphraseJob, relayJob, diskTargetJob, searchJob],
+  jobs: [
+    backupJob,
+    verifyJob,
+    restoreJob,
+    forgetJob,
+    passphraseJob,
+    credentialsJob,
+    relayJob,
+    diskTargetJob,
+    searchJob,
+  ],
   resident: [BackupTurns, DiskRotation, ResticMemory, SearchTurns],
   reconcilers: (member) => [
     ...reconcileDiskMounts(member),
@@ -113,6 +125,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     removeBackupDisk: removeDisk,
     setBackupPlan: setPlan,
     setBackupPassphrase: startPassphraseChange,
+    setBackupCredentials: startCredentialsChange,
     testBackupPassphrase: async ({ name, passphrase }, call) => ({
       other_disks: await testPassphrase(call, name, passphrase),
     }),

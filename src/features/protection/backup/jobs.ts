@@ -21,6 +21,7 @@ import {
 } from "./contract.ts";
 import { type History, readHistory } from "./history.ts";
 import { type OnTarget, operate } from "./operations.ts";
+import { undeletableCause } from "./restic/refusals.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./restoring/active-restores.ts";
 import { failureText, restoreBackup, restoreProgress } from "./restoring/restore-backup.ts";
 import { deleteExpired } from "./saving/delete-expired.ts";
@@ -104,6 +105,7 @@ async function backUp(
   const prune = async (known: History, isFull: boolean): Promise<string | null> => {
     // Deleting could destroy what a repair needs.
     if (target.state.damage !== null) return null;
+    if (repository.refusesDeletion) return undeletableCause;
     // The owner may have undone a shorter rule while this backup was running.
     const { keep } = targetNamed(cluster, target.name, target.id).plan;
     const holds = backupHolds(cluster.document.view().services);
@@ -111,6 +113,12 @@ async function backUp(
       () => isBeingRestoredFrom(cluster.document.view().services, target.url, now()),
       signal,
       (stop) => deleteExpired(repository, known, { keep, holds, now: now(), isFull, signal: stop }),
+    ).then(
+      (reason) => (repository.refusesDeletion ? undeletableCause : reason),
+      (error: unknown) => {
+        if (!repository.refusesDeletion || signal.aborted) throw error;
+        return undeletableCause;
+      },
     );
   };
   const { id, catalog, addedBytes, isContinued, history } = await makeBackup({
@@ -156,9 +164,12 @@ async function backUp(
     // This ends the first backup, which may have begun weeks ago. The first check is due from now on.
     on.record(({ firstStoredAt }) => ({ firstStoredAt: firstStoredAt ?? new Date(now()).toISOString() })),
   );
+  const refused = repository.refusesDeletion && { fault: { kind: "undeletable" } };
   on.record(({ postponedDeletion }) => ({
     postponedDeletion:
-      reason === null ? null : { since: postponedDeletion?.since ?? new Date(now()).toISOString(), reason },
+      reason === null
+        ? null
+        : { since: postponedDeletion?.since ?? new Date(now()).toISOString(), reason, ...refused },
   }));
   const failures = withoutFileNames(catalog.failures, id);
   if (failures.length > 0) {
@@ -171,7 +182,10 @@ async function backUp(
     bytes: current.reduce((sum, entry) => sum + entry.bytes, 0),
     added_bytes: addedBytes,
     ...(isContinued && { continued_from: catalog.at }),
-    omissions: omissionsOf(current),
+    omissions: [
+      ...omissionsOf(current),
+      ...(refused ? [`Old backups cannot be deleted, because ${undeletableCause}.`] : []),
+    ],
   };
 }
 

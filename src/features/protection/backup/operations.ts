@@ -1,8 +1,9 @@
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { CephWork } from "#node/define-job.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, useRepository } from "./access.ts";
-import type { Operation } from "./contract.ts";
+import type { Fault, Operation } from "./contract.ts";
 import type { Repository } from "./restic/repository.ts";
+import { faultIn } from "./restic/restic-errors.ts";
 import { confirmRunner, isolationMs } from "./runner.ts";
 import { withEarlierProgress, withProgress } from "./schedule.ts";
 import { DiskRotation } from "./targets/rotation.ts";
@@ -49,12 +50,13 @@ export function operate<T>(
   let { id } = reference;
   const time = (): string => new Date(daemon.now()).toISOString();
   const record: OnTarget["record"] = (change) => changeState(cluster, id, change);
-  const end = (error: string | null): void =>
+  const end = (error: string | null, fault?: Fault): void =>
     record(({ running }) => ({
       running: null,
       ...(operation === "backup" && running && { lastBackupMs: daemon.now() - Date.parse(running.since) }),
-      ...(error === null && { unreachable: null }),
-      [fields[operation].outcome]: { at: time(), error },
+      // The result of an earlier probe is outdated.
+      ...((error === null || fault !== undefined) && { unreachable: null }),
+      [fields[operation].outcome]: { at: time(), error, ...(fault && { fault }) },
     }));
 
   work.report(0, `waiting for another operation on ${name}`);
@@ -107,7 +109,7 @@ export function operate<T>(
       const hasNothingToCheck = isMicrocephError(error, "NOT_FOUND") && target.state.firstStoredAt === null;
       if (isMicrocephError(error, "CANCELLED") || (operation === "verify" && hasNothingToCheck))
         record(() => ({ running: null }));
-      else end(messageOf(error).slice(0, longestErrorText));
+      else end(messageOf(error).slice(0, longestErrorText), faultIn(error));
       throw error;
     }
   });

@@ -48,6 +48,7 @@ import { checkSelection } from "./restoring/restore-selection.ts";
 import { forgetJob } from "./saving/forget.ts";
 import { heldBackups } from "./saving/held-copies.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
+import { credentialsJob } from "./targets/credentials-job.ts";
 import { parseLocation } from "./targets/location.ts";
 import { checkNewPassphrase } from "./targets/passphrase.ts";
 import { passphraseJob } from "./targets/passphrase-job.ts";
@@ -100,6 +101,40 @@ function relay<Name extends keyof Endpoints>(
   return job as Job<ResultOf<Endpoints[Name]>>;
 }
 
+/** Like `relay`, for a request that contains a secret and must therefore not be stored with the job. */
+async function relaySecret<Name extends keyof Endpoints>(
+  call: Request,
+  target: Target,
+  origin: Origin,
+  route: Name,
+  input: DraftOf<Endpoints[Name]>,
+): Promise<Job<ResultOf<Endpoints[Name]>>> {
+  const { peer, path, body } = forRunner(call.cluster, target, origin, requestFor(route, input));
+  const { id } = jobSchema.parse(await askMember(call.cluster, peer, { method: "POST", path, body }, call));
+  return call.join(relayJob, { peer, path, body: null, started: id }) as Job<ResultOf<Endpoints[Name]>>;
+}
+
+/** Throws USAGE. */
+export async function startCredentialsChange(
+  { origin, ...request }: DraftOf<Endpoints["setBackupCredentials"]> & { readonly origin: Origin },
+  call: Request,
+): Promise<Job<ResultOf<Endpoints["setBackupCredentials"]>>> {
+  const { name, host_key: hostKey, ...given } = request;
+  const target = targetNamed(call.cluster, name);
+  if (target.kind === "directory")
+    throw new MicrocephError("USAGE", `the backup target ${name} is a disk, which has no keys`);
+  if (hostKey !== undefined && target.kind !== "sftp")
+    throw new MicrocephError("USAGE", `the backup target ${name} does not use SFTP, so it has no host key`);
+  checkCredentials(target, given);
+  if (target.runner !== call.cluster.self)
+    return relaySecret(call, target, origin, "setBackupCredentials", request);
+  const keys =
+    hostKey !== undefined && given.ssh_key === undefined ? {} : await withSshKey(call, target, given);
+  const secretsId = `credentials-${randomBytes(6).toString("hex")}`;
+  await storeSecrets(call, secretsId, { ...keys, passphrase: "unchanged" });
+  return call.join(credentialsJob, { name, id: target.id, secretsId, ...(hostKey && { hostKey }) });
+}
+
 export async function startPassphraseChange(
   {
     name,
@@ -111,12 +146,8 @@ export async function startPassphraseChange(
   const { cluster } = call;
   const passphrase = checkNewPassphrase(given);
   const target = targetNamed(cluster, name);
-  if (target.runner !== cluster.self) {
-    const request = requestFor("setBackupPassphrase", { name: target.name, passphrase });
-    const { peer, path, body } = forRunner(cluster, target, origin, request);
-    const { id } = jobSchema.parse(await askMember(cluster, peer, { method: "POST", path, body }, call));
-    return call.join(relayJob, { peer, path, body: null, started: id }) as Job<PassphraseResult>;
-  }
+  if (target.runner !== cluster.self)
+    return relaySecret(call, target, origin, "setBackupPassphrase", { name: target.name, passphrase });
   const secretsId = `passphrase-${randomBytes(6).toString("hex")}`;
   await storeSecrets(call, secretsId, { passphrase });
   return call.join(passphraseJob, { name, id: target.id, secretsId });
@@ -220,12 +251,15 @@ export async function startRestoreFromUrl(
       hint: "Add disks with `microceph disk add`, and then run the command again.",
     });
   }
-  const secrets = await withSshKey(call, location, given, (entered) =>
-    useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
+  const entered = await withSshKey(call, location, given);
+  const secrets = await useEnteredRepository(
+    call,
+    { location, secrets: entered },
+    async (repository, used) => {
       const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
       await openBackup(repository, await repository.snapshots(), wanted);
-      return { ...used, host_keys: kind === "sftp" ? await repository.hostKeys() : undefined };
-    }),
+      return { ...used, host_keys: await repository.ssh?.hostKeys() };
+    },
   );
   // A job that has resumed after a crash has credentials under another ID, so `join` would not recognise it.
   const wanted = JSON.stringify([restoreJob.kind, location, selection]);

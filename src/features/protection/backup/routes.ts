@@ -11,6 +11,11 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   removeBackupDisk: { method: "DELETE", path: "/1.0/backup/targets/{name}/disks/{disk}", deadline: "ceph" },
   setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan", deadline: "ceph" },
   setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
+  setBackupCredentials: {
+    method: "POST",
+    path: "/1.0/backup/targets/{name}/credentials",
+    deadline: "minutes",
+  },
   testBackupPassphrase: {
     method: "POST",
     path: "/1.0/backup/targets/{name}/passphrase-test",

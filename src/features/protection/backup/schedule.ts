@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Condition, MemberRef } from "#health/condition.ts";
 import {
   backupDamaged,
@@ -5,6 +6,7 @@ import {
   backupOverdue,
   checkFailed,
   checkOverdue,
+  deletionRefused,
   diskOverdue,
   notPruned,
   otherDiskDamaged,
@@ -13,7 +15,7 @@ import {
   runnerRemoved,
   targetUnreachable,
 } from "./checking/condition-kinds.ts";
-import type { Operation, SourceFailure } from "./contract.ts";
+import type { BackupTarget, Operation, SourceFailure } from "./contract.ts";
 import { faultOf, type Target, type TargetState } from "./targets/stored-targets.ts";
 
 /** A failed operation is tried again after this time. */
@@ -27,7 +29,7 @@ const longestGraceMs = 86_400_000;
 const longestTurnMs = 31 * 86_400_000;
 const swapGraceMs = 7 * 86_400_000;
 
-type Planned = Pick<Target, "name" | "addedAt" | "plan" | "state" | "otherDisks">;
+type Planned = Pick<Target, "name" | "kind" | "url" | "addedAt" | "plan" | "state" | "otherDisks">;
 
 /** A time far in the future was written by a wrong clock, and must not postpone anything. */
 function pastTime(time: string, now: number): number {
@@ -178,16 +180,33 @@ function advancingOperation({ running }: TargetState, now: number): Operation | 
 export type OfflineRunner = MemberRef | "removed" | null;
 
 /** The warning that the next backup cannot run, although none has been missed yet. */
-function stoppedConditions({ name, plan, state }: Planned, offlineRunner: OfflineRunner): Condition[] {
+function stoppedConditions(target: Planned, offlineRunner: OfflineRunner): Condition[] {
+  const { name, kind, url, plan, state } = target;
   if (offlineRunner !== null && (plan.every_seconds !== null || state.running !== null))
     return [
       offlineRunner === "removed"
         ? runnerRemoved.raise(name)
         : runnerOffline.raise({ name, runner: offlineRunner }),
     ];
-  // A failed backup has already reported the cause.
-  if (plan.every_seconds === null || state.unreachable === null || state.lastBackup?.error != null) return [];
-  return [targetUnreachable.raise({ name, error: state.unreachable })];
+  const probed = probeFailure(target);
+  return probed === undefined ? [] : [targetUnreachable.raise({ name, kind, url, ...probed })];
+}
+
+/** What the last probe has found, unless a failed backup has already reported that cause. */
+function probeFailure({ plan, state }: Planned): BackupTarget["warning"] {
+  const { unreachable: error, unreachableFault: fault, lastBackup } = state;
+  if (plan.every_seconds === null || error === null) return undefined;
+  if (lastBackup?.error != null && (fault === undefined || isDeepStrictEqual(fault, lastBackup.fault)))
+    return undefined;
+  return { error, ...(fault && { fault }) };
+}
+
+/** What is wrong with a target apart from its last backup and its last check. */
+export function warningOf(target: Planned): BackupTarget["warning"] {
+  const { reason: error, fault } = target.state.postponedDeletion ?? {};
+  // Disks that take turns are absent on purpose.
+  const probed = target.otherDisks?.length ? undefined : probeFailure(target);
+  return probed ?? (error && fault ? { error, fault } : undefined);
 }
 
 /** The disks that are not in use. Each has its own deadline, because the backups to the disk in use do not renew it. */
@@ -208,7 +227,7 @@ export function backupConditions(
   now: number,
   offlineRunner: OfflineRunner = null,
 ): Condition[] {
-  const { name, addedAt, plan, state, otherDisks = [] } = target;
+  const { name, kind, url, addedAt, plan, state, otherDisks = [] } = target;
   const { lastBackup, lastVerify, firstStoredAt, damage } = state;
   const states = [state, ...otherDisks.map((disk) => disk.state).filter((one) => one.damage === null)];
   const isLate = states.every((one) => isOverdue(backedUpAt(one) ?? addedAt, plan.every_seconds, now));
@@ -223,7 +242,9 @@ export function backupConditions(
   if (lastBackup?.error != null && Date.parse(lastBackup.at) >= retriedAt)
     conditions.push(
       backupFailed.raise({
-        name,
+        ...{ name, kind, url },
+        // A probe has found another cause since.
+        fault: isStopped ? undefined : lastBackup.fault,
         at: lastBackup.at,
         error: lastBackup.error,
         pendingKeep: plan.pendingKeep?.rule,
@@ -238,7 +259,11 @@ export function backupConditions(
       .at(-1) ?? null;
   if (!isFirstBackupAdvancing && isLate) conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
-  if (postponed !== null) {
+  if (postponed?.fault !== undefined)
+    conditions.push(
+      deletionRefused.raise({ name, kind, url, error: postponed.reason, fault: postponed.fault }),
+    );
+  else if (postponed !== null) {
     const postponedMs = lastBackup === null ? 0 : Date.parse(lastBackup.at) - pastTime(postponed.since, now);
     conditions.push(
       ...notPruned.raiseAfter(postponedMs, { name, at: postponed.since, error: postponed.reason }),
@@ -249,7 +274,9 @@ export function backupConditions(
   } else if (lastVerify?.error != null) {
     // No check can run until the cause of the stopped backups is removed.
     if (!isStopped && Date.parse(lastVerify.at) >= retriedAt)
-      conditions.push(checkFailed.raise({ name, error: lastVerify.error }));
+      conditions.push(
+        checkFailed.raise({ name, kind, url, error: lastVerify.error, fault: lastVerify.fault }),
+      );
   } else if (
     firstStoredAt !== null &&
     advancing !== "verify" &&

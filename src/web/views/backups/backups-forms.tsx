@@ -14,8 +14,9 @@ import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice } from "../../kit/layout.tsx";
 import { offsetOf, ownZone, shiftedClock } from "../../model/time-zone.ts";
 import { KeepFields, keepRuleOf } from "../keep-rule.tsx";
+import { KeyFields, type Keys, keysIn } from "./backups-credentials.tsx";
 import { useDiskSelection } from "./backups-disk.tsx";
-import { SshKeyFields } from "./backups-sftp.tsx";
+import { SftpFields, sftpUrlIn } from "./backups-sftp.tsx";
 
 type Kind = BackupTarget["kind"] | "disk";
 
@@ -128,12 +129,8 @@ function LocationFields({ kind }: { readonly kind: Kind }): VNode {
   if (kind === "sftp") {
     return (
       <>
-        <Field
-          label="User, server and folder"
-          name="location"
-          placeholder="backup@nas.example.org:/srv/backup"
-        />
-        <SshKeyFields />
+        <SftpFields />
+        <KeyFields kind={kind} />
       </>
     );
   }
@@ -145,35 +142,19 @@ function LocationFields({ kind }: { readonly kind: Kind }): VNode {
         type="url"
         placeholder="https://s3.example.org/my-backups"
       />
-      <Field label="Access key" name="access_key" />
-      <Field label="Secret key" name="secret_key" type="password" autocomplete="new-password" />
-      <Field label="Region" name="region" optional />
+      <KeyFields kind="s3" />
     </>
   );
 }
 
-interface Location {
-  readonly url: string;
-  readonly ssh_key?: string;
-  readonly access_key?: string;
-  readonly secret_key?: string;
-  readonly region?: string;
-}
-
-function locationOf(kind: Kind, fields: Fields): Location {
+function locationOf(kind: Kind, fields: Fields): Keys & { readonly url: string } {
   const location = fields.text("location");
   if (kind === "directory") {
     if (/^\/(?:mnt|media)\/./.test(location)) return { url: location };
     throw new Refusal("USAGE", "the folder must be below /mnt or /media");
   }
-  if (kind === "sftp") {
-    // Forms send line ends as CR LF, and OpenSSH refuses such a key.
-    const key = fields.text("ssh_key").replaceAll("\r", "");
-    return { url: `sftp:${location.replace(/^sftp:/, "")}`, ...(key !== "" && { ssh_key: `${key}\n` }) };
-  }
-  const region = fields.text("region");
-  const keys = { access_key: fields.text("access_key"), secret_key: fields.text("secret_key") };
-  return { url: `s3:${location.replace(/^s3:/, "")}`, ...keys, ...(region !== "" && { region }) };
+  if (kind === "sftp") return { url: sftpUrlIn(fields), ...keysIn(kind, fields) };
+  return { url: `s3:${location.replace(/^s3:/, "")}`, ...keysIn("s3", fields) };
 }
 
 export function ChangePlan({ target }: { readonly target: BackupTarget }): VNode {

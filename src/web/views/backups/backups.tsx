@@ -16,8 +16,10 @@ import { Badge, Card, Details, Empty, type Fact, Facts, Notice, Prose, View } fr
 import { backupPlace, isOnBackupDisk } from "../../model/backup-place.ts";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
+import { ChangeCredentials, PublicKey } from "./backups-credentials.tsx";
 import { AddTarget, ChangePlan, ChangeRetention, planText } from "./backups-forms.tsx";
 import { TestPassphrase } from "./backups-passphrase.tsx";
+import { TargetProblems } from "./backups-problems.tsx";
 import { RestoreBackup } from "./backups-restore.tsx";
 
 export function Backups(): VNode {
@@ -65,7 +67,7 @@ export function Backups(): VNode {
 }
 
 function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
-  const { name, url, node, plan, running, last_backup: last, last_verify: check } = target;
+  const { name, url, node, plan, running, last_verify: check } = target;
   const { last_success_at: succeededAt, next_backup_at: nextAt, disks = [] } = target;
   const hasDisk = isOnBackupDisk(target);
   const isAdministrator = useCanChange();
@@ -78,16 +80,7 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
   return (
     <Card title={name} actions={<TargetActions target={target} />}>
       {running && <Running {...running} />}
-      {last?.error && (
-        <Notice tone="error">
-          <Prose text={withFullStop(`The backup on ${localTime(last.at)} failed: ${last.error}`)} />
-        </Notice>
-      )}
-      {check?.error && (
-        <Notice tone="error">
-          <Prose text={withFullStop(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
-        </Notice>
-      )}
+      <TargetProblems target={target} />
       {target.grace && <GraceNotice target={target} {...target.grace} />}
       {disks
         .filter(({ passphrase }) => passphrase === "old")
@@ -103,7 +96,10 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
             "Last complete backup",
             succeededAt === null ? <Badge tone="warning">None yet</Badge> : localTime(succeededAt),
           ],
-          ["Next backup", nextAt && localTime(nextAt)],
+          [
+            "Next backup",
+            target.node_offline ? `Waiting for ${node}, which is offline` : nextAt && localTime(nextAt),
+          ],
           [
             "Last check",
             check === null
@@ -114,6 +110,7 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
           ["Keeps", keepText(plan.keep)],
           ["Leaves out", plan.exclude.join(", ")],
           ["Stored at", backupPlace(target, connected.value ?? [])],
+          ["Address", target.sftp?.path ? url : null],
           ...disks.map((disk): Fact => [`Disk ${disk.id}`, <Prose key={disk.id} text={diskText(disk)} />]),
         ]}
       />
@@ -152,7 +149,7 @@ function diskText({ in_use, last_success_at: at, error, passphrase }: TargetDisk
 }
 
 function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
-  const { name, running } = target;
+  const { name, kind, running, sftp } = target;
   const node = useStatus().self.id;
   // The card shows the progress. The job is followed only to announce its result.
   const backUp = (): Promise<Outcome> => change("runBackup", { name }, { on: node });
@@ -179,6 +176,16 @@ function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
         <DialogButton label="Test the passphrase" icon={KeyRound}>
           <TestPassphrase name={name} />
         </DialogButton>
+        {sftp && (
+          <DialogButton label="Show the public key" icon={KeyRound}>
+            <PublicKey name={name} publicKey={sftp.public_key} />
+          </DialogButton>
+        )}
+        {kind !== "directory" && (
+          <DialogButton label="Change credentials" icon={KeyRound}>
+            <ChangeCredentials name={name} kind={kind} />
+          </DialogButton>
+        )}
         <DialogButton label="How many to keep" icon={Archive}>
           <ChangeRetention target={target} />
         </DialogButton>

@@ -514,5 +514,6 @@ export const excused: Readonly<Partial<Record<PageChange, string>>> = {
   enableGateway: "It restarts the gateways that the other trials use; see bucket-https.test.ts.",
   replacePageAuthority: "It restarts the gateways that the other trials use; see s3-certificates.test.ts.",
   enableIngress: "It moves the gateways that the other trials use; see virtual-ip-faults.test.ts.",
+  setBackupCredentials: "It needs a backup server; see sftp-faults.test.ts and backup-servers.test.ts.",
   enableNfs: "No screen makes this call.",
 };

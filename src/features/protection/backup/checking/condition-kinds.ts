@@ -1,11 +1,19 @@
 import { defineCondition, type MemberRef } from "#health/condition.ts";
 import { mayRun, run, say, type Text, withCommand } from "#health/text.ts";
+import type { Fault } from "../contract.ts";
+import { faultAdvice, type Place } from "../targets/fault-advice.ts";
 
 interface Failure {
   /** The name of the backup target. */
   readonly name: string;
   readonly error: string;
 }
+
+type TargetFailure = Failure & Place & { readonly fault?: Fault | undefined };
+
+/** The advice for the failure's cause, if that is known. */
+const remedyOf = (failure: TargetFailure, again: "runBackup" | "verifyBackup" = "runBackup"): Text | null =>
+  failure.fault ? faultAdvice(failure.fault, failure, run(again, { name: failure.name })) : null;
 
 const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")} UTC`;
 const retry = ({ name }: Failure): Text =>
@@ -31,24 +39,29 @@ export const runnerRemoved = defineCondition<string>({
   advice: () => movingTargets,
 });
 
-export const targetUnreachable = defineCondition<Failure>({
+export const targetUnreachable = defineCondition<TargetFailure>({
   code: "BACKUP_STOPPED",
   severity: "warning",
-  problem: ({ name, error }) =>
-    say`the backups to ${name} have stopped, because the backup target cannot be reached: ${error}`,
-  advice: ({ name }) =>
-    say`check the server, or connect the disk. If you had mounted the disk yourself, mount it again. Then ${run("runBackup", { name })}`,
+  problem: ({ name, kind, error }) =>
+    say`the backups to ${name} have stopped${kind === "directory" ? ", because the backup target cannot be reached" : ""}: ${error}`,
+  advice: (failure) =>
+    remedyOf(failure) ??
+    (failure.kind === "directory"
+      ? say`connect the disk. If you had mounted the disk yourself, mount it again. Then ${run("runBackup", { name: failure.name })}`
+      : retry(failure)),
 });
 
-export const backupFailed = defineCondition<Failure & { at: string; pendingKeep?: string | undefined }>({
-  code: "BACKUP_FAILED",
-  severity: "warning",
-  problem: ({ name, at, error }) => say`the backup to ${name} failed at ${inWords(at)}: ${error}`,
-  advice: ({ pendingKeep: keep, ...failure }) =>
-    keep === undefined
-      ? retry(failure)
-      : say`if the backup target is full, you can confirm the shorter rule ${keep}, which deletes older backups: ${mayRun("confirmKeep", { name: failure.name, keep })}. Then, ${retry(failure)}`,
-});
+export const backupFailed = defineCondition<TargetFailure & { at: string; pendingKeep?: string | undefined }>(
+  {
+    code: "BACKUP_FAILED",
+    severity: "warning",
+    problem: ({ name, at, error }) => say`the backup to ${name} failed at ${inWords(at)}: ${error}`,
+    advice: ({ pendingKeep: keep, ...failure }) =>
+      keep === undefined || (failure.fault?.kind ?? "full") !== "full"
+        ? (remedyOf(failure) ?? retry(failure))
+        : say`if the backup target is full, you can confirm the shorter rule ${keep}, which deletes older backups: ${mayRun("confirmKeep", { name: failure.name, keep })}. Then, ${retry(failure)}`,
+  },
+);
 
 export const backupOverdue = defineCondition<{ name: string; lastSuccessAt: string | null }>({
   code: "BACKUP_OVERDUE",
@@ -79,6 +92,13 @@ export const notPruned = defineCondition<Failure & { at: string }>({
   advice: retry,
 });
 
+export const deletionRefused = defineCondition<TargetFailure>({
+  code: "BACKUP_NOT_PRUNED",
+  severity: "warning",
+  problem: ({ name, error }) => say`old backups in ${name} cannot be deleted: ${error}`,
+  advice: (failure) => remedyOf(failure) ?? retry(failure),
+});
+
 export const backupDamaged = defineCondition<Failure>({
   code: "BACKUP_CHECK_FAILED",
   severity: "error",
@@ -104,11 +124,12 @@ export const otherDiskFailed = defineCondition<Failure & { disk: string }>({
     say`if the disk is broken, ${mayRun("removeBackupDisk", { name, disk })}. Otherwise check its cable, reconnect it, and ${run("runBackup", { name })}`,
 });
 
-export const checkFailed = defineCondition<Failure>({
+export const checkFailed = defineCondition<TargetFailure>({
   code: "BACKUP_CHECK_FAILED",
   severity: "warning",
   problem: ({ name, error }) => say`the backup in ${name} could not be checked: ${error}`,
-  advice: ({ name }) => say`to try again, ${run("verifyBackup", { name })}`,
+  advice: (failure) =>
+    remedyOf(failure, "verifyBackup") ?? say`to try again, ${run("verifyBackup", { name: failure.name })}`,
 });
 
 export const checkOverdue = defineCondition<string>({

@@ -1,28 +1,31 @@
-import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { type MountedCommand, mountFailure } from "#ceph/command/cephfs-mount.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { signatureV2Credentials } from "#features/access/s3/client-settings.ts";
 import { jsonIn } from "#ids/json.ts";
 import { runProgram } from "#process/run-program.ts";
 import { type PythonTask, runPythonTask, type TaskRefusal } from "#python/task.ts";
-import { credentials } from "../contract.ts";
+import { credentials, type SftpServer } from "../contract.ts";
 import type { Location } from "../targets/location.ts";
+import { deletionDenied } from "./refusals.ts";
 import { cacheEviction, prepareCache } from "./restic-cache.ts";
 import {
   exitCodeOf,
   exitCodes,
   type Finding,
+  faultIn,
   findingOf,
   isDeniedOverHttp,
   isFinalRefusal,
+  isLockLeftBehind,
   isPanic,
   resticFailure,
   withoutRetry,
 } from "./restic-errors.ts";
 import { expendable } from "./restic-memory.ts";
+import { SshClient } from "./ssh-client.ts";
 import type { ListedSnapshot } from "./tags.ts";
 
 /** Everything secret about a repository. The monitors' key store holds it. */
@@ -102,10 +105,13 @@ export class Repository {
   readonly url: string;
   /** A private directory that is deleted after the operation. */
   readonly workDirectory: string;
+  /** Undefined unless the repository is on an SFTP server. */
+  readonly ssh: SshClient | undefined;
   readonly #options: RepositoryOptions;
   readonly #usesCache: boolean;
   readonly #findings = new Map<Finding, string>();
   #hasUnreadableSnapshots = false;
+  #refusesDeletion = false;
   #id: string | undefined;
   /** The variables that replace the access key once the server has denied an upload with the default signature. */
   #olderSignature: Record<string, string> | undefined;
@@ -115,10 +121,12 @@ export class Repository {
     this.url = options.location.url;
     this.workDirectory = workDirectory;
     this.#options = options;
+    const { location, secrets, signal } = options;
+    this.ssh = location.kind === "sftp" ? new SshClient(this.url, secrets, workDirectory, signal) : undefined;
   }
 
   static async use<T>(options: RepositoryOptions, work: (repository: Repository) => Promise<T>): Promise<T> {
-    const { directory, secrets } = options;
+    const { directory } = options;
     await mkdir(directory, { recursive: true, mode: 0o700 });
     const prefix = `work-${process.pid}-`;
     for (const name of await readdir(directory)) {
@@ -129,12 +137,9 @@ export class Repository {
     const workDirectory = await mkdtemp(join(directory, prefix));
     const eviction = cacheEviction(directory);
     try {
-      if (secrets.ssh_key !== undefined) {
-        const key = `${secrets.ssh_key.replaceAll("\r", "").trim()}\n`;
-        await writeFile(join(workDirectory, "ssh-key"), key, { mode: 0o600 });
-        await writeFile(join(workDirectory, "known-hosts"), secrets.host_keys ?? "", { mode: 0o600 });
-      }
-      return await work(new Repository(options, workDirectory, usesCache));
+      const repository = new Repository(options, workDirectory, usesCache);
+      await repository.ssh?.writeFiles();
+      return await work(repository);
     } finally {
       await eviction.stop();
       await rm(workDirectory, { recursive: true, force: true });
@@ -146,6 +151,11 @@ export class Repository {
     return this.#hasUnreadableSnapshots;
   }
 
+  /** Whether the target has refused to delete a file during this operation. restic often succeeds nevertheless. */
+  get refusesDeletion(): boolean {
+    return this.#refusesDeletion;
+  }
+
   /** The first complaint of each kind that restic has made during this operation. */
   get findings(): ReadonlyMap<Finding, string> {
     return this.#findings;
@@ -153,47 +163,16 @@ export class Repository {
 
   /** The command line of restic for this repository. It contains no secret. */
   restic(...args: readonly string[]): string[] {
-    const { location, limitBytes } = this.#options;
+    const { limitBytes } = this.#options;
     const limit = limitBytes == null ? null : Math.round(limitBytes / 1024);
     return [
       "restic",
       "--json",
       ...(this.#usesCache ? [] : ["--no-cache"]),
       ...(limit === null ? [] : [`--limit-upload=${limit}`, `--limit-download=${limit}`]),
-      ...(location.kind === "sftp" ? ["--option", `sftp.args=${this.#sshArguments()}`] : []),
+      ...(this.ssh ? ["--option", `sftp.args=${this.ssh.resticArguments}`] : []),
       ...args,
     ];
-  }
-
-  #sshArguments(): string {
-    const options = [
-      "BatchMode=yes",
-      "IdentitiesOnly=yes",
-      "IdentityAgent=none",
-      `StrictHostKeyChecking=${this.#options.secrets.host_keys === undefined ? "accept-new" : "yes"}`,
-      // ssh would read a space as the beginning of a second file name.
-      `UserKnownHostsFile=${join(this.workDirectory, "known-hosts").replaceAll(" ", "\\ ")}`,
-      "GlobalKnownHostsFile=/dev/null",
-      "ConnectTimeout=20",
-      "ServerAliveInterval=15",
-      "ServerAliveCountMax=8",
-      "LogLevel=ERROR",
-    ];
-    const files = `-F /dev/null -E '${this.#sshLog}' -i '${join(this.workDirectory, "ssh-key")}'`;
-    return `${files} ${options.map((one) => `-o '${one}'`).join(" ")}`;
-  }
-
-  /** ssh writes its errors to a file, because restic may exit before it has passed them on. */
-  get #sshLog(): string {
-    return join(this.workDirectory, "ssh-log");
-  }
-
-  /** Returns the last errors of ssh, which name the cause, and empties its log. */
-  async #takeSshErrors(): Promise<string[]> {
-    if (!existsSync(this.#sshLog)) return [];
-    const lines = (await readFile(this.#sshLog, "utf8")).split(/\r?\n/).filter((line) => line.trim() !== "");
-    await rm(this.#sshLog, { force: true });
-    return lines.slice(-2).map((line) => line.slice(0, 300));
   }
 
   #environment(): Record<string, string> {
@@ -272,6 +251,8 @@ export class Repository {
       const text = parsed === undefined ? line : (parsed.error?.message ?? parsed.message ?? "");
       // That the context was cancelled only repeats that we have stopped restic.
       if (text.trim() === "" || text.endsWith("context canceled")) return;
+      if (text.startsWith("Remove(") && deletionDenied.test(text)) this.#refusesDeletion = true;
+      if (isLockLeftBehind(text)) return;
       if (text.includes("failed to load snapshot")) this.#hasUnreadableSnapshots = true;
       last = redacted(
         withoutRetry(text)
@@ -311,10 +292,14 @@ export class Repository {
       signal.throwIfAborted();
       options.signal?.throwIfAborted();
       if (last !== "" && !refused.signal.aborted) complaints.add(last);
-      throw resticFailure(mountFailure(error), { url: this.url, localDirectory }, [
-        ...(await this.#takeSshErrors()),
+      const failure = resticFailure(mountFailure(error), { url: this.url, localDirectory }, [
+        ...((await this.ssh?.takeErrors()) ?? []),
         ...complaints,
       ]);
+      if (!isMicrocephError(failure) || faultIn(failure)?.kind !== "key-refused") throw failure;
+      const key = await this.ssh?.publicKey();
+      const data = { ...failure.data, fault: { kind: "key-refused", key }, public_key: key };
+      throw new MicrocephError(failure.code, failure.message, { data });
     }
   }
 
@@ -372,9 +357,10 @@ export class Repository {
     await this.run({ argv: this.restic("key", "remove", id) }, { deadlineMs: listTimeoutMs });
   }
 
-  /** The key of the SFTP server that has answered. */
-  hostKeys(): Promise<string> {
-    return readFile(join(this.workDirectory, "known-hosts"), "utf8");
+  /** What the target's state publishes about an SFTP server. */
+  async describeServer(): Promise<{ readonly sftp?: SftpServer }> {
+    const { ssh } = this;
+    return ssh ? { sftp: { public_key: await ssh.publicKey(), path: (await ssh.fullPath()) ?? null } } : {};
   }
 
   async snapshots(): Promise<ListedSnapshot[]> {

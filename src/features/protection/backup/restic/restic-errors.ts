@@ -1,4 +1,7 @@
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type Fault, fault as faultSchema } from "../contract.ts";
+import type { FaultKind } from "../targets/fault-advice.ts";
+import { deletionDenied, outages, type Refusal, refusals } from "./refusals.ts";
 
 /** restic's exit codes (https://restic.readthedocs.io/en/stable/075_scripting.html#exit-codes). */
 export const exitCodes = { incomplete: 3, noRepository: 10, locked: 11, wrongPassword: 12 } as const;
@@ -15,71 +18,70 @@ const readOnly = /read-only file system/i;
 const unreachable =
   /unable to open (?:config file|repository)|create repository at|unable to start the sftp session|connection (?:lost|refused|reset)|no such host|no route to host|i\/o timeout/i;
 
-interface Refusal {
-  readonly url: RegExp;
-  readonly text: RegExp;
-  readonly remedy: string;
-  readonly hint?: string;
-  /** True if restic would retry for minutes, although no retry can succeed. */
-  readonly isRetried?: true;
-  /** For a refusal that might be temporary: restic is stopped once its pause between two attempts has grown to this. */
-  readonly longestPauseSeconds?: number;
-}
-
 const uploadDenied = /PutObject: Access ?Denied/;
 
 /** Whether the server may have denied an upload only because of its signature (see `signatureV2Credentials`). */
 export function isDeniedOverHttp(url: string, error: unknown): boolean {
-  return url.startsWith("s3:http:") && isMicrocephError(error) && uploadDenied.test(error.message);
+  return (
+    url.startsWith("s3:http:") && isMicrocephError(error) && uploadDenied.test(String(error.data.output))
+  );
 }
 
-/** Refusals of a disk or server, each with its remedy. The first rule that matches applies. */
-const refusals: readonly Refusal[] = [
-  {
-    url: /^\//,
-    text: /(?:^Save\(|^List\(key|^(?:Load|Stat)\(<config|unable to open config).*input\/output error/,
-    isRetried: true,
-    longestPauseSeconds: 5,
-    remedy: "The backup disk is failing",
-    hint: "Check the disk's cable, reconnect the disk, and run the command again. If the errors continue, replace the disk.",
-  },
-  {
-    url: /^s3:/,
-    text: /^(?:Load|List|Stat)\(.*(?:cap|quota|(?:bandwidth|download|egress|traffic|usage) limit) ?exceeded/i,
-    isRetried: true,
-    remedy:
-      "The provider's download limit is reached. Raise that limit, or wait until the provider resets it",
-  },
-  {
-    url: /^/,
-    text: /^(?:Save|Remove)\(.*read-only file system/i,
-    isRetried: true,
-    remedy:
-      "The backup disk is read-only. Linux makes a disk read-only after errors, so check `dmesg`, repair the file system, and mount it again",
-  },
-  {
-    url: /^sftp:/,
-    text: /^Save\(.*SSH_FX_FAILURE/,
-    isRetried: true,
-    longestPauseSeconds: 30,
-    remedy:
-      "The server refuses to store a file, and SFTP does not say why. Check whether the user's quota is exceeded, or the server's disk is read-only",
-  },
-  {
-    url: /^s3:/,
-    text: /failed to verify certificate: x509: /,
-    isRetried: true,
-    remedy:
-      "The server's TLS certificate is not trusted. Use the host name that the certificate lists. If the certificate is self-signed or from a private CA, copy it to /usr/local/share/ca-certificates/NAME.crt on every member, and run `update-ca-certificates`",
-  },
-  {
-    url: /^s3:/,
-    text: /signature we calculated does not match|SignatureDoesNotMatch|access key id .* does not exist|InvalidAccessKeyId/i,
-    isRetried: true,
-    remedy: "The server does not accept the access key or the secret key",
-  },
-  { url: /^s3:/, text: /Access ?Denied/, remedy: "Check the key, and its permissions for the bucket" },
-];
+/** Whether restic could not remove its own lock. It then still succeeds. */
+export function isLockLeftBehind(complaint: string): boolean {
+  return /^(?:Remove\(<lock|error while unlocking)/.test(complaint) && deletionDenied.test(complaint);
+}
+
+/** The error of a server whose fault is known. `useRepository` adds the advice. */
+export function serverFault(
+  url: string,
+  cause: string,
+  fault: Fault & { readonly kind: FaultKind },
+  output?: string,
+): MicrocephError {
+  return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `cannot use ${url}: ${cause}`, {
+    data: { fault, ...(output && { output }) },
+  });
+}
+
+export function faultIn(error: unknown): Fault | undefined {
+  return isMicrocephError(error) ? faultSchema.safeParse(error.data.fault).data : undefined;
+}
+
+/** A complaint without the request that restic or ssh has made. */
+function serverWords(complaint: string): string {
+  return complaint
+    .replace(/^ssh: |^\w+\([^)]*\)(?: failed)?: /, "")
+    .replace(/^.*(?:client\.\w+|Stat|x509): /, "")
+    .replace(/\.$/, "");
+}
+
+/** The error of the first rule that matches one of the complaints. */
+function explained(
+  rules: readonly Refusal[],
+  url: string,
+  own: readonly string[],
+): MicrocephError | undefined {
+  for (const rule of rules.filter((one) => one.url.test(url))) {
+    const complaint = own.find((text) => rule.text.test(text));
+    if (complaint === undefined) continue;
+    if ("remedy" in rule) {
+      const text = `cannot use ${url}: ${complaint.replace(/\.$/, "")}. ${rule.remedy}`;
+      return new MicrocephError("BACKUP_TARGET_UNREACHABLE", text, { hint: rule.hint });
+    }
+    const key = rule.text.exec(complaint)?.[1];
+    const cause = rule.quotes ? `${rule.cause} (${serverWords(complaint)})` : rule.cause;
+    return serverFault(url, cause, { kind: rule.fault, ...(key && { key }) }, own.join(" | "));
+  }
+  return undefined;
+}
+
+/** A server has failed, and no refusal explains why. */
+function outage(url: string, own: readonly string[]): MicrocephError {
+  const last = own.at(-1);
+  const cause = last ? `the server reports an error (${serverWords(last)})` : "the server does not answer";
+  return explained(outages, url, own) ?? serverFault(url, cause, { kind: "offline" }, own.join(" | "));
+}
 
 /** The programs that read a source print the same messages about the cluster as restic does about the target. */
 function isAboutSource(complaint: string): boolean {
@@ -175,18 +177,19 @@ export function resticFailure(
       hint: "Free some space in the file system of the state directory, or repair it, and run the command again.",
     });
   }
-  for (const rule of refusals.filter((one) => one.url.test(url))) {
-    const refusal = own.find((text) => rule.text.test(text))?.replace(/\.$/, "");
-    const text = `cannot use ${url}: ${refusal}. ${rule.remedy}`;
-    if (refusal !== undefined) return new MicrocephError("BACKUP_TARGET_UNREACHABLE", text, rule);
-  }
+  const isServer = !url.startsWith("/");
+  const exitCode = exitCodeOf(error);
+  // A backup that lacks files has been stored, and its complaints quote names, which can contain any words.
+  const isStored = isServer && exitCode === exitCodes.incomplete;
+  const refusal = explained(refusals, url, isStored ? own.filter((text) => text.startsWith("Remove(")) : own);
+  if (refusal !== undefined) return refusal;
   if (isMicrocephError(error, "DEADLINE_EXCEEDED")) {
+    if (isServer) return outage(url, own);
     const text = `${url} did not answer in time${details === "" ? "" : `: ${details}`}`;
     return new MicrocephError("BACKUP_TARGET_UNREACHABLE", text);
   }
   // The repository cancels restic after a final refusal.
   if (!isMicrocephError(error, "PROGRAM_FAILED") && !isMicrocephError(error, "CANCELLED")) return error;
-  const exitCode = exitCodeOf(error);
   const options = { data: { exitCode } };
   if (error.data.signal === "SIGKILL" || exitCode === killedInShell) {
     return new MicrocephError(
@@ -203,7 +206,9 @@ export function resticFailure(
     case exitCodes.wrongPassword:
       return new MicrocephError("BACKUP_PASSPHRASE_WRONG", `the passphrase does not open ${url}`, options);
     case exitCodes.noRepository:
-      return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `there is no repository at ${url}`, options);
+      return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `there is no repository at ${url}`, {
+        data: { exitCode, ...(isServer && { fault: { kind: "missing" } }) },
+      });
     case exitCodes.locked:
       return new MicrocephError(
         "BACKUP_TARGET_LOCKED",
@@ -221,15 +226,27 @@ export function resticFailure(
     return new MicrocephError("PROGRAM_FAILED", `restic has crashed: ${panic}`, {
       data: { exitCode, hasCrashed: true },
     });
-  if (!isFull && own.some((text) => unreachable.test(text)))
+  if (isFull) {
+    const lacksLock = own.some((text) => /^Save\(<lock/.test(text) && full.test(text));
+    return new MicrocephError("PROGRAM_FAILED", reason, { data: { exitCode, isFull, lacksLock } });
+  }
+  if (own.some((text) => unreachable.test(text))) {
+    if (isServer) return outage(url, own);
     return new MicrocephError("BACKUP_TARGET_UNREACHABLE", `cannot use ${url}: ${reason}`, options);
-  return new MicrocephError("PROGRAM_FAILED", reason, { data: { exitCode, isFull } });
+  }
+  const requests = own.filter((text) => /^(?:ssh[: ]|(?:Load|Save|List|Stat|Remove)\()/.test(text));
+  return explained(outages, url, requests) ?? new MicrocephError("PROGRAM_FAILED", reason, options);
 }
 
 /** For operations that write to the repository. During a restore, the same messages mean that the cluster is full. */
 export function asFullTarget(error: unknown, url: string): unknown {
   if (!isMicrocephError(error, "PROGRAM_FAILED") || error.data.isFull !== true) return error;
-  return new MicrocephError("BACKUP_TARGET_FULL", `${url} is full: ${error.message}`, { cause: error });
+  const kind: FaultKind = error.data.lacksLock === true ? "no-space-for-lock" : "full";
+  const cause = /quota|cap exceeded/i.test(error.message) ? "its quota is exceeded" : "no space is left";
+  return new MicrocephError("BACKUP_TARGET_FULL", `${url} is full: ${cause}`, {
+    cause: error,
+    data: { fault: { kind }, output: error.message },
+  });
 }
 
 /** Whether an error concerns the whole target, so that no other source can succeed either. */

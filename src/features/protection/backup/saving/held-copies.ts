@@ -81,5 +81,9 @@ export function rethrowNamingHolds({ document }: ReadsDocument, error: unknown):
   const held = [...new Set(backupHolds(document.view().services).map(({ source }) => source))].join(", ");
   if (held === "" || !isMicrocephError(error, "BACKUP_TARGET_FULL")) throw error;
   const note = `Held backups of ${held} do not expire, because they may have the only good versions of changed files`;
-  throw new MicrocephError(error.code, `${error.message}. ${note}`, { cause: error });
+  throw new MicrocephError(error.code, `${error.message}. ${note}`, {
+    cause: error,
+    data: error.data,
+    ...error.ownAdvice,
+  });
 }

@@ -1,9 +1,10 @@
-import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isDeepStrictEqual } from "node:util";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { readSecrets, requireDiskOf, useRepository } from "../access.ts";
-import { concernsTarget } from "../restic/restic-errors.ts";
+import { concernsTarget, faultIn } from "../restic/restic-errors.ts";
 import { changeState, type Target, targetsIn } from "./stored-targets.ts";
 
 // Between two backups, the runner probes its targets, so that the operator hears of a problem before a backup is missed.
@@ -23,19 +24,18 @@ export function isProbeDue(
   return now - probedAt >= (state.unreachable === null ? serverIntervalMs : failedServerIntervalMs);
 }
 
-/** Returns why the target cannot be used, or null. Throws if the cause is in the cluster. */
-async function probe(member: MemberContext, target: Target, signal: AbortSignal): Promise<string | null> {
+/** Returns the error that a backup would end with, or null. Throws if the cause is in the cluster. */
+async function probe(member: MemberContext, target: Target, signal: AbortSignal): Promise<unknown> {
   const node = { daemon: { settings: member.options.settings }, signal };
   const secrets =
     target.kind === "directory" ? null : await readSecrets({ ceph: commandsOf(member), signal }, target.id);
   try {
     if (secrets === null) await requireDiskOf(node, target);
-    else if (!(await useRepository(node, { location: target, secrets }, (one) => one.exists())))
-      throw new MicrocephError("BACKUP_TARGET_UNREACHABLE", `there is no repository at ${target.url}`);
+    else await useRepository(node, { location: target, secrets }, (one) => one.id());
     return null;
   } catch (error) {
     if (!concernsTarget(error)) throw error;
-    return messageOf(error);
+    return error;
   }
 }
 
@@ -46,9 +46,11 @@ export const probeTargets: ReconcilerFactory = (member) => {
     const now = member.deps.steadyNow();
     if (runner !== member.self || !isProbeDue(target, probedAt.get(id), now)) return;
     probedAt.set(id, now);
-    const unreachable = await probe(member, target, signal);
-    if ((unreachable === null) !== (state.unreachable === null))
-      changeState(member, id, () => ({ unreachable }));
+    const error = await probe(member, target, signal);
+    const [unreachable, unreachableFault] = [error === null ? null : messageOf(error), faultIn(error)];
+    const isSame = (unreachable === null) === (state.unreachable === null);
+    if (!isSame || (unreachable !== null && !isDeepStrictEqual(unreachableFault, state.unreachableFault)))
+      changeState(member, id, () => ({ unreachable, unreachableFault }));
   };
   return [
     {

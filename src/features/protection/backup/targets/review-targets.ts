@@ -3,7 +3,7 @@ import { isMisread } from "#ids/misread-text.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { readSecrets } from "../access.ts";
+import { readSecrets, useRepository } from "../access.ts";
 import { passphraseMisread, targetInsideCluster } from "../checking/condition-kinds.ts";
 import { localOffsetMinutes } from "../schedule.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
@@ -26,16 +26,21 @@ export function reviewConditions({ name, state }: Pick<Target, "name" | "state">
   ];
 }
 
-async function review(member: MemberContext, { id, url, state }: Target, signal: AbortSignal): Promise<void> {
+async function review(member: MemberContext, target: Target, signal: AbortSignal): Promise<void> {
+  const { id, kind, url, state } = target;
   const utcOffsetMinutes = localOffsetMinutes(Date.now());
   if (utcOffsetMinutes !== state.utcOffsetMinutes) changeState(member, id, () => ({ utcOffsetMinutes }));
-  const { passphrase } = await readSecrets({ ceph: commandsOf(member), signal }, id);
-  const hasMisreadPassphrase = isMisread(passphrase);
+  const secrets = await readSecrets({ ceph: commandsOf(member), signal }, id);
+  const hasMisreadPassphrase = isMisread(secrets.passphrase);
   if (hasMisreadPassphrase !== (state.hasMisreadPassphrase ?? false))
     changeState(member, id, () => ({ hasMisreadPassphrase }));
   const insideCluster = await insideClusterReason(member, parseLocation(url));
   if (insideCluster !== undefined && insideCluster !== (state.insideCluster ?? null))
     changeState(member, id, () => ({ insideCluster }));
+  if (kind !== "sftp" || state.sftp?.path != null) return;
+  const node = { daemon: { settings: member.options.settings }, signal };
+  const server = await useRepository(node, { location: target, secrets }, (one) => one.describeServer());
+  if (state.sftp === undefined || server.sftp?.path != null) changeState(member, id, () => server);
 }
 
 export const reviewTargets: ReconcilerFactory = (member) => {

@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { z } from "zod";
 import { parseSshKey } from "#control/services/ssh-private-key.ts";
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { withTemporaryFile } from "#files/temporary-file.ts";
 import { jsonIn } from "#ids/json.ts";
 import type { Call } from "#node/call.ts";
@@ -16,7 +15,7 @@ import { BackupTurns } from "../turns.ts";
 import type { Location } from "./location.ts";
 
 // The cluster has one SSH key for all SFTP servers. Each target stores a copy with its credentials, as it does for a key
-// from the owner.
+// from the owner. The key outlives the last target, because the owner's servers still list it.
 
 const storeKey = "microceph/backup/ssh-key";
 const callTimeoutMs = 15_000;
@@ -70,25 +69,13 @@ export function clusterSshKey(call: KeyAccess, create = newKey): Promise<KeyPair
   });
 }
 
-export function removeSshKey({ ceph, signal }: Pick<KeyAccess, "ceph" | "signal">): Promise<void> {
-  return ceph.removeSecret(storeKey, { deadlineMs: callTimeoutMs, signal });
-}
-
-/** Gives `work` the owner's credentials, with the cluster's key if the location is an SFTP server and they have no key. */
-export async function withSshKey<T>(
+/** The owner's credentials, with the cluster's key if the location is an SFTP server and they have no key. */
+export async function withSshKey<Given extends Pick<Credentials, "ssh_key">>(
   call: KeyAccess,
   { kind }: Pick<Location, "kind">,
-  given: Credentials,
-  work: (credentials: Credentials) => Promise<T>,
-): Promise<T> {
-  if (kind !== "sftp") return work(given);
-  if (given.ssh_key !== undefined) return work({ ...given, ssh_key: parseSshKey(given.ssh_key) });
-  const key = await clusterSshKey(call);
-  return work({ ...given, ssh_key: key.private }).catch((error: unknown) => {
-    if (!isMicrocephError(error) || !error.message.includes("Permission denied (")) throw error;
-    throw new MicrocephError(error.code, error.message, {
-      hint: `Add this line to the file ~/.ssh/authorized_keys of the user on the server, and then try again: ${key.public}`,
-      data: { public_key: key.public },
-    });
-  });
+  given: Given,
+): Promise<Given> {
+  if (kind !== "sftp") return given;
+  const key = given.ssh_key === undefined ? (await clusterSshKey(call)).private : parseSshKey(given.ssh_key);
+  return { ...given, ssh_key: key };
 }

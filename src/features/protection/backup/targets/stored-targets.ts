@@ -11,10 +11,12 @@ import { type Fields, type MergeRule, rivalsFor } from "#state/document/merge-ru
 import {
   type BackupPlan,
   backupPlan,
+  fault,
   operation,
   operationProgress,
   outcome,
   passphraseState,
+  sftpServer,
   targetName,
 } from "../contract.ts";
 import { longerRule } from "../saving/keep-rule.ts";
@@ -120,9 +122,15 @@ const targetState = z.object({
   /** The last snapshot in which a check found a sample that differs from the original. */
   wrongSnapshot: z.string().optional(),
   /** Since when, and why, old backups could not be deleted. */
-  postponedDeletion: z.object({ since: time, reason: z.string() }).nullable().default(null),
+  postponedDeletion: z
+    .object({ since: time, reason: z.string(), fault: fault.exactOptional() })
+    .nullable()
+    .default(null),
   /** Why the last probe could not reach the target. */
   unreachable: z.string().nullable().default(null),
+  /** The cause of `unreachable`. It means nothing while that is null. */
+  unreachableFault: fault.optional(),
+  sftp: sftpServer.optional(),
   /** When all files of each share were last read, by the share's ID. */
   shares: z.record(z.string(), time).default({}),
   /** The shares whose newest copy lacks files, by the share's ID. */

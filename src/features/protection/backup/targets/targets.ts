@@ -20,8 +20,9 @@ import { asFullTarget } from "../restic/restic-errors.ts";
 import type { Snapshot } from "../restic/tags.ts";
 import { chooseRunner } from "../runner.ts";
 import { extendedRule, longerRule } from "../saving/keep-rule.ts";
-import { localOffsetMinutes, nextBackupAt, type OfflineRunner } from "../schedule.ts";
+import { localOffsetMinutes, nextBackupAt, type OfflineRunner, warningOf } from "../schedule.ts";
 import { initialLayout } from "../sources/layout.ts";
+import { type Place, spellingAdvice } from "./fault-advice.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
 import { type Location, parseLocation } from "./location.ts";
 import {
@@ -32,7 +33,7 @@ import {
   publishPassphrases,
   secretsOfDisks,
 } from "./passphrase.ts";
-import { removeSshKey, withSshKey } from "./ssh-key.ts";
+import { withSshKey } from "./ssh-key.ts";
 import {
   type Disk,
   defaultPlan,
@@ -69,6 +70,7 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
   const published = runner === cluster.self ? undefined : state.utcOffsetMinutes;
   const offsetAt = (time: number): number => published ?? localOffsetMinutes(time);
   const next = nextBackupAt(target, now, offsetAt);
+  const warning = warningOf(target);
   const disks = disksOf(target).map((disk) => ({
     id: disk.id,
     url: disk.url,
@@ -91,9 +93,11 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
     last_backup: state.lastBackup,
     last_success_at: state.lastSuccessAt,
     last_verify: state.lastVerify && {
-      at: state.lastVerify.at,
+      ...state.lastVerify,
       error: state.damage ?? state.lastVerify.error,
     },
+    ...(warning && { warning }),
+    ...(state.sftp && { sftp: state.sftp }),
     ...((disks.length > 1 || state.passphrase === "old") && { disks }),
   };
 }
@@ -165,11 +169,13 @@ export async function addTarget(
   const changing = await secretsOfDisks(call, outdated);
   await requireDiskOf(call, location);
   await refuseInsideCluster(call, location);
-  const { created, repositoryId, snapshots, state, secrets } = await withSshKey(
+  // Only `setBackupCredentials` accepts a new host key, because it takes the owner's consent to that very key.
+  const server = present?.kind === "sftp" ? present : undefined;
+  const hostKeys = server && (await secretsOfDisks(call, [server])).get(server.id)?.host_keys;
+  const { created, repositoryId, snapshots, state, secrets } = await openOrCreate(
     call,
-    location,
-    given,
-    (entered) => openOrCreate(call, location, entered),
+    { ...location, name: server?.name },
+    { ...(await withSshKey(call, location, given)), host_keys: hostKeys },
   );
   const runner = location.kind === "directory" ? cluster.self : await chooseRunner(cluster, call.signal);
   const before = sameTarget(cluster, name, location);
@@ -209,6 +215,9 @@ export async function addTarget(
     for (const one of replaced) retireRepository(cluster, one);
   } else if (target !== undefined && target.id !== id)
     switchDisk(cluster, target, target.otherDisks?.find((one) => one.id === id) ?? known, daemon.now());
+  const current = disksIn(cluster).find((one) => one.id === id);
+  if (known && current && state.sftp)
+    stateEntry.put(cluster.document, { ...current.state, sftp: state.sftp }, id);
   await publishPassphrases(call, name, stored);
   for (const one of replaced) {
     await removeSecrets(call, one.id).catch((error: unknown) =>
@@ -230,11 +239,12 @@ interface OpenedRepository {
   readonly secrets: Secrets;
 }
 
-function openOrCreate(call: DiskWork, location: Location, entered: Credentials): Promise<OpenedRepository> {
+function openOrCreate(call: DiskWork, location: Place, entered: Secrets): Promise<OpenedRepository> {
   return useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
     const exists = await repository.exists();
     if (exists) checkPassphrase(used.passphrase);
     else {
+      refuseAmbiguous(location.url);
       const passphrase = checkNewPassphrase(used.passphrase);
       if (passphrase !== used.passphrase) return openOrCreate(call, location, { ...used, passphrase });
       await repository.create().catch((error: unknown) => {
@@ -246,9 +256,21 @@ function openOrCreate(call: DiskWork, location: Location, entered: Credentials):
       created: !exists,
       repositoryId: await repository.id(),
       snapshots,
-      state: await stateFromRepository(repository, snapshots, hostOf(call.cluster)),
-      secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
+      state: {
+        ...(await stateFromRepository(repository, snapshots, hostOf(call.cluster))),
+        ...(await repository.describeServer()),
+      },
+      secrets: { ...used, host_keys: await repository.ssh?.hostKeys() },
     };
+  });
+}
+
+/** An existing repository is found as restic reads the address, but a new one could end on the wrong disk. Throws USAGE. */
+function refuseAmbiguous(url: string): void {
+  const spellings = spellingAdvice(url);
+  if (spellings === null) return;
+  throw new MicrocephError("USAGE", `${url} can mean two places, so no repository was created`, {
+    hint: spellings,
   });
 }
 
@@ -258,8 +280,6 @@ export async function removeTarget(
   call: Pick<Call, "cluster" | "ceph" | "signal">,
 ): Promise<void> {
   const target = targetNamed(call.cluster, name);
-  const servers = targetsIn(call.cluster).filter(({ kind }) => kind === "sftp");
-  if (target.kind === "sftp" && servers.length === 1) await removeSshKey(call);
   for (const disk of disksOf(target).reverse()) await forgetDisk(call, disk);
   settingsEntry.remove(call.cluster.document, name);
 }

@@ -183,10 +183,10 @@ describe("the choice of what to restore", () => {
 
 describe("a failure of restic", () => {
   it.each([
-    ["s3:http://nas/b", "Save(<key/1>) failed: client.PutObject: Access Denied.", "its permissions"],
-    ["s3:https://nas/b", "Save(<lock/1>) failed: client.PutObject: Access Denied.", "its permissions"],
-    ["s3:https://nas/b", "tls: failed to verify certificate: x509: unknown", "update-ca-certificates"],
-  ])("gives the remedy if %s answers: %s", (url, complaint, remedy) => {
+    ["s3:http://nas/b", "Save(<key/1>) failed: client.PutObject: Access Denied.", "denies access"],
+    ["s3:https://nas/b", "Save(<lock/1>) failed: client.PutObject: Access Denied.", "denies access"],
+    ["s3:https://nas/b", "tls: failed to verify certificate: x509: unknown", "certificate is not trusted"],
+  ])("gives the cause if %s answers: %s", (url, complaint, remedy) => {
     const failed = new MicrocephError("PROGRAM_FAILED", "restic ended with 1", { data: { exitCode: 1 } });
     expect(resticFailure(failed, { url, localDirectory: "/state/backup/" }, [complaint])).toMatchObject({
       code: "BACKUP_TARGET_UNREACHABLE",

@@ -20,6 +20,8 @@ const iso = (time: string): string => `2026-03-${time}:00.000Z`;
 const at = (time: string): number => Date.parse(iso(time));
 const target = (state: Partial<TargetState> = {}, plan = defaultPlan) => ({
   name: "usb",
+  kind: "directory" as const,
+  url: "/mnt/usb",
   addedAt: iso("01T12:00"),
   plan,
   state: { ...initialState, ...state },
@@ -233,6 +235,30 @@ it("waits longer before each repetition of a check whose download was interrupte
     dueOperation(target({ ...succeeded("02T02:00"), ...checked, interruptedChecks }, plan), at(now));
   expect([due(1, "02T04:30"), due(3, "02T18:00"), due(3, "02T19:00")]).toEqual(["verify", null, "verify"]);
   expect(due(30, "09T03:00")).toBe("verify");
+});
+
+it("advises for the newest known fault of a server, and reports each fault once", () => {
+  const offline = { kind: "offline" };
+  const lastBackup = { at: iso("03T02:00"), error: "it is off", fault: offline };
+  const texts = (state: Partial<TargetState>): string[] =>
+    backupConditions(
+      {
+        ...target({ ...succeeded("02T02:00"), lastBackup, ...state }),
+        kind: "sftp",
+        url: "sftp:me@nas:/srv",
+      },
+      at("03T02:30"),
+    ).map(({ text }) => text);
+  expect(texts({ unreachable: "it is off", unreachableFault: offline })).toEqual([
+    expect.stringMatching(/switched on.*backup run usb$/),
+  ]);
+  expect(texts({ unreachable: "a new key", unreachableFault: { kind: "host-key", key: "abc" } })).toEqual([
+    expect.stringMatching(/accept-host-key usb abc$/),
+    expect.not.stringContaining("switched on"),
+  ]);
+  expect(texts({ lastBackup: { ...lastBackup, fault: { kind: "of-a-later-version" } } })).toEqual([
+    expect.stringMatching(/backup run usb$/),
+  ]);
 });
 
 describe("the deadlines of disks that take turns", () => {

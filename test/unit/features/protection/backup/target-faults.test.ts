@@ -167,7 +167,42 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
     );
     expect(await write(bucket.url).catch((error: unknown) => asFullTarget(error, bucket.url))).toMatchObject({
       code: "BACKUP_TARGET_FULL",
-      message: expect.stringMatching(/quota ?exceeded/i),
+      message: expect.stringContaining("its quota is exceeded"),
+    });
+  });
+
+  it.for<[Refusal, string]>([
+    [{ status: 400, code: "ExpiredToken", message: "The provided token has expired." }, "credentials"],
+    [{ status: 403, code: "InvalidAccessKeyId", message: "" }, "credentials"],
+    [{ status: 403, code: "AccessDenied", message: "Access Denied" }, "denied"],
+    [{ status: 403, code: "AccessDenied", message: "User: Zoë is not authorized to perform this" }, "denied"],
+    [{ status: 403, code: "RequestTimeTooSkewed", message: "" }, "clock"],
+  ])("names the cause of %j", async ([refusal, kind]) => {
+    using bucket = await serveBucket(original, () => refusal);
+    // Without a region, restic's first request is a GET, whose answer has a text.
+    const secrets = { passphrase: misread, access_key: "access", secret_key: "hidden" };
+    const options = {
+      location: { kind: "s3", url: bucket.url },
+      secrets,
+      directory: join(base, "state"),
+      signal,
+    } as const;
+    await expect(Repository.use(options, (one) => one.id())).rejects.toMatchObject({
+      data: { fault: { kind } },
+    });
+    await expect(use(bucket.url, (one) => one.id())).rejects.toMatchObject({
+      data: { fault: { kind: refusal.status === 403 ? "denied" : kind } },
+    });
+  });
+
+  it("stops a check of archived objects, and reports no damage", async () => {
+    const message = "The operation is not valid for the object's storage class";
+    using bucket = await serveBucket(original, (_, key) =>
+      key.startsWith("data/") ? { status: 403, code: "InvalidObjectState", message } : null,
+    );
+    await expect(check(bucket.url)).rejects.toMatchObject({
+      code: "BACKUP_TARGET_UNREACHABLE",
+      data: { fault: { kind: "archived" } },
     });
   });
 

@@ -36,6 +36,7 @@ export function fakeMember() {
     self,
     options: { cluster: { id: "12345678" } },
     journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
+    voters: () => [self],
     quorum: { report: () => ({ ok: true }) },
     deps: {
       store: { requiredFormat: () => 7 },
@@ -56,19 +57,8 @@ export function fakeMember() {
   return { cluster, services, secrets, world };
 }
 
-/** The target `usb` with the disks a and b, of which b is connected. A link stands for the mount point. */
-export async function twoDisks(passphraseOfB = first) {
-  vi.spyOn(backupDisk, "requireBackupDisk").mockResolvedValue(async () => undefined);
-  vi.spyOn(programs, "requirePrograms").mockResolvedValue();
-  vi.spyOn(cephWait, "untilCephAnswers").mockResolvedValue();
-  const addKey = vi.spyOn(Repository.prototype, "addKey").mockImplementation(async function (
-    this: Repository,
-    passphrase,
-  ) {
-    await addCheapKey(this.url, await this.read(["cat", "masterkey"]), passphrase);
-  });
-  const base = await mkdtemp(join(tmpdir(), "rotation-"));
-  onTestFinished(() => rm(base, { recursive: true }));
+/** The daemon of a `fakeMember`, whose state directory is `base`. */
+export function fakeDaemon(base: string) {
   const member = fakeMember();
   const { cluster, world } = member;
   const residents = new Map<ResidentKind, Resident>();
@@ -96,6 +86,24 @@ export async function twoDisks(passphraseOfB = first) {
     isResumed: false,
     atEnd() {},
   };
+  return { member, residents, daemon, tools, work };
+}
+
+/** The target `usb` with the disks a and b, of which b is connected. A link stands for the mount point. */
+export async function twoDisks(passphraseOfB = first) {
+  vi.spyOn(backupDisk, "requireBackupDisk").mockResolvedValue(async () => undefined);
+  vi.spyOn(programs, "requirePrograms").mockResolvedValue();
+  vi.spyOn(cephWait, "untilCephAnswers").mockResolvedValue();
+  const addKey = vi.spyOn(Repository.prototype, "addKey").mockImplementation(async function (
+    this: Repository,
+    passphrase,
+  ) {
+    await addCheapKey(this.url, await this.read(["cat", "masterkey"]), passphrase);
+  });
+  const base = await mkdtemp(join(tmpdir(), "rotation-"));
+  onTestFinished(() => rm(base, { recursive: true }));
+  const { member, residents, daemon, tools, work } = fakeDaemon(base);
+  const { cluster, world } = member;
   const url = join(base, "usb");
   const target = () => targetNamed(cluster, "usb");
   const plug = async (disk: string): Promise<void> => {
