@@ -30,6 +30,7 @@ const names: Readonly<Record<string, Names>> = {
   "explain name": things,
   "history name": things,
   ...{ pool: pools, "pool remove name": pools },
+  image: async (client) => (await client.images()).images.map(({ name }) => name),
   "s3 user key name": s3Users,
   "s3 user remove name": s3Users,
   "s3 bucket show name": s3Buckets,

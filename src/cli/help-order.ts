@@ -4,7 +4,7 @@ import type { Command, Help } from "commander";
 const sections: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   microceph: {
     "Set up the cluster:": "init advise cluster mesh disk memory update",
-    "Provide storage:": "share user connect fs nfs s3 pool client",
+    "Provide storage:": "share user connect image fs nfs s3 pool client",
     "Protect data:": "snapshot backup",
     "Manage services:": "enable disable restart certificate name",
     "Monitor and troubleshoot:":

@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from "commander";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { byteSize } from "#ids/byte-size.ts";
 
 /** Of an option that may be given again, or with a list of names: typed with commas, or from a file or a spreadsheet. */
 export function collect(value: string, before: readonly string[]): string[] {
@@ -51,3 +52,10 @@ export const disconnectOption = [
   "--disconnect-clients",
   "continue even if connected clients use an affected key; those clients are disconnected",
 ] as const;
+
+/** A number without a unit means MiB, as it does for `rbd`. */
+export function imageSize(text: string): number {
+  const bytes = byteSize(text, "m");
+  if (bytes === undefined) throw new InvalidArgumentError("expected a size such as 50GiB");
+  return bytes;
+}

@@ -912,6 +912,19 @@ export const errorCodes = {
     remedy:
       "Disable another monitor first: `microceph disable mon --target NODE`. A cluster needs at least seven members to run five monitors.",
   },
+  IMAGE_IN_USE: {
+    http: 409,
+    exit: 4,
+    meaning: "A client, a clone, a mirror, a backup or a restore needs the image.",
+    remedy:
+      "Stop the virtual machine or unmap the image, or wait until the restore has ended. Then try again.",
+  },
+  POOL_FULL: {
+    http: 409,
+    exit: 4,
+    meaning: "Ceph blocks all changes in the pool, because a disk is full or the pool's quota is used up.",
+    remedy: "Follow the advice of `microceph status`, and try again.",
+  },
   POOL_NEEDED: {
     http: 409,
     exit: 4,

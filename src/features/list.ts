@@ -64,6 +64,7 @@ export const list = {
   "access/users": { api: await import("./access/users/routes.ts"), words: ["user"] },
   "protection/backup": { api: await import("./protection/backup/routes.ts"), words: ["backup", "find"] },
   "access/connect": { api: await import("./access/connect/routes.ts"), words: ["connect"] },
+  "access/images": { api: await import("./access/images/routes.ts"), words: ["image"] },
   "cluster/config": { api: await import("./cluster/config/routes.ts"), words: ["cluster", "client"] },
   "cluster/log": { api: await import("./cluster/log/routes.ts"), words: ["log"] },
   "cluster/jobs": { api: await import("./cluster/jobs/routes.ts"), words: ["jobs"] },

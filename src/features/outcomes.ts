@@ -11,6 +11,7 @@ import {
   unchanged,
 } from "#api/contract/outcome.ts";
 import type { PlacedReport } from "#api/contract/services.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { shortBuild } from "#version/build-text.ts";
 import { connectionsText } from "./access/users/connections-text.ts";
@@ -285,6 +286,16 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       unchanged(`The client ${result.name} already exists, and keeps its storage and its key.`),
   },
   disconnectClient: { says: ({ name }) => `Disconnected ${name}. Its data is kept.` },
+
+  growImage: {
+    says: ({ name, bytes }) => `Enlarged ${name} to ${formatBytes(bytes)}.`,
+    unless: ({ name, bytes, previous_bytes: previous }) =>
+      bytes === previous && unchanged(`${name} already has ${formatBytes(bytes)}.`),
+  },
+  removeImage: {
+    says: ({ name, snapshots }) =>
+      `Deleted ${name}${snapshots === 0 ? "" : ` and its ${counted(snapshots, "snapshot")}`}.`,
+  },
 
   addAlertChannel: { says: ({ name }) => `Added ${name}. Choose “Test” to check the channel.` },
   removeAlertChannel: { says: ({ name }) => `Removed ${name}.` },

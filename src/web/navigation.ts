@@ -4,6 +4,7 @@ import {
   Camera,
   ChartPie,
   Container,
+  Database,
   FolderOpen,
   Gauge,
   HardDrive,
@@ -36,6 +37,7 @@ import { Shares } from "./views/shares/shares.tsx";
 import { Snapshots } from "./views/snapshots/snapshots.tsx";
 import { System } from "./views/system.tsx";
 import { Users } from "./views/users.tsx";
+import { VirtualDisks } from "./views/virtual-disks.tsx";
 
 export const groups = ["Storage", "Protection", "Cluster", "Settings"] as const;
 
@@ -61,6 +63,7 @@ export const destinations: readonly Destination[] = [
   { path: "shares", title: "Shares", icon: FolderOpen, group: "Storage", View: Shares },
   { path: "users", title: "Share users", icon: UsersIcon, group: "Storage", View: Users },
   { path: "buckets", title: "Buckets", icon: Container, group: "Storage", View: Buckets },
+  { path: "images", title: "Virtual disks", icon: Database, group: "Storage", View: VirtualDisks },
   { path: "clients", title: "Clients", icon: Laptop, group: "Storage", View: Clients },
   { path: "capacity", title: "Capacity", icon: ChartPie, group: "Storage", View: CapacityTrends },
 

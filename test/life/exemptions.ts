@@ -60,7 +60,15 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "configureS3Bucket",
       "abortS3Uploads",
     ],
-    ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
+    ...[
+      "createExport",
+      "removeExport",
+      "createFolder",
+      "setShare",
+      "removeShare",
+      "growImage",
+      "removeImage",
+    ],
     ...["purgeSnapshots", "releaseHolds", "addUser", "createUserOnLeader", "setUserPassword", "removeUser"],
     ...[
       "setUserGroups",

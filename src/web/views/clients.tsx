@@ -15,6 +15,7 @@ import { ConfirmDialog, type Ending, FormDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card, Details, Empty, Lines, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { linkTo } from "../router.ts";
+import { Overcommit } from "./overcommit.tsx";
 import { ShareSessions } from "./share-sessions.tsx";
 
 const kinds: Readonly<Record<ClientKind, { title: string; gets: string; shell: string }>> = {
@@ -154,16 +155,18 @@ function SetupState({ client: { known_monitors: known, monitors } }: { readonly 
 
 type LinuxStorage = "files" | "disk";
 
-function Connect(): VNode {
+export function Connect({ initial = "files" }: { readonly initial?: LinuxStorage }): VNode {
   const [kind, setKind] = useState<ClientKind>("linux");
-  const [storage, setStorage] = useState<LinuxStorage>("files");
+  const [storage, setStorage] = useState(initial);
+  const [gibibytes, setGibibytes] = useState("10");
+  const diskBytes = Math.round(Number(gibibytes) * 1024 ** 3);
   const fileSystems = useAnswer(() => call("fileSystems", {}), 60).value ?? [];
   const shares = useAnswer(() => call("shares", {}), 60).value;
   const hasFiles = kind === "linux" ? storage === "files" : kind === "proxmox" || kind === "kubernetes";
   const connect = async (fields: Fields, report: Report): Promise<Ending> => {
     const name = fields.text("name");
     const files = { folder: fields.text("folder") || name, mount: fields.text("mount") || `/mnt/${name}` };
-    const disk = { size: Math.round(Number(fields.text("size")) * 1024 ** 3) };
+    const disk = { size: diskBytes };
     report("creating the storage and the key");
     const linux = kind === "linux" && (storage === "files" ? files : disk);
     const fs = fields.text("fs") !== "" && { fs: fields.text("fs") };
@@ -225,7 +228,10 @@ function Connect(): VNode {
         />
       )}
       {kind === "linux" && storage === "disk" && (
-        <Field label="Size in GiB" name="size" type="number" value="10" />
+        <>
+          <Field label="Size in GiB" name="size" type="number" value={gibibytes} onInput={setGibibytes} />
+          <Overcommit image={{ data_pool: "images", bytes: diskBytes, used_bytes: 0 }} />
+        </>
       )}
     </FormDialog>
   );

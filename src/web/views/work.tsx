@@ -43,6 +43,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "share.create-homes": "Creating home folders",
   "s3.bucket.create": "Creating a bucket",
   "s3.bucket.remove": "Deleting a bucket",
+  "image.remove": "Deleting a virtual disk",
   "snapshot.purge": "Deleting snapshots",
   "snapshot.restore": "Restoring from a snapshot",
   "backup.add-disk": "Preparing a backup disk",

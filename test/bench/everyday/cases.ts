@@ -73,6 +73,7 @@ export function reads({ job, backup, copy }: Subjects): Case[] {
     { route: "fileSystems", command: "fs list" },
     { route: "exports", command: "nfs export list" },
     { route: "connectedClients", command: "connect list" },
+    { route: "images", command: "image list" },
     { route: "users", command: "user list" },
     { route: "shares", command: "share list" },
     { route: "share", input: { name: "files" }, command: "share show files" },

@@ -1,9 +1,8 @@
-import { InvalidArgumentError } from "commander";
 import { type CliCommand, type CommandBuilder, command } from "#cli/command.ts";
+import { imageSize } from "#cli/option-values.ts";
 import type { Table } from "#cli/render/table.ts";
 import type { Session } from "#cli/session.ts";
 import { shortfallOf } from "#features/outcomes.ts";
-import { byteSize } from "#ids/byte-size.ts";
 import type { ClientKind, ClientRow, Connection, ConnectRequest, Disconnection } from "./contract.ts";
 
 type Options = Partial<Omit<ConnectRequest, "kind" | "name" | "newer_key">> & { readonly newerKey?: true };
@@ -125,12 +124,6 @@ export const commands: CliCommand[] = [
       await print(disconnection, scriptText);
     }),
 ];
-
-function imageSize(text: string): number {
-  const bytes = byteSize(text, "m");
-  if (bytes === undefined) throw new InvalidArgumentError("expected a size such as 50GiB");
-  return bytes;
-}
 
 function scriptText({ script }: { readonly script: readonly string[] }): string {
   return `${script.join("\n")}\n`;

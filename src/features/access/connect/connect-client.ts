@@ -11,6 +11,8 @@ import { olderKind } from "#ceph/plan/key-renewal.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "#features/cluster/config/older-keys.ts";
+import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { Handler } from "#node/feature.ts";
@@ -71,7 +73,7 @@ async function findUser(
  * The order is storage, record, key. A key without a record therefore belongs to somebody else, and a run that was
  * interrupted completes when it is repeated. A key is narrowed before its record says so.
  */
-export const connectClient: Handler<"connectClient"> = async (request, { cluster, ceph, signal }) => {
+export const connectClient: Handler<"connectClient"> = async (request, { daemon, cluster, ceph, signal }) => {
   const { kind, name } = request;
   const call = { deadlineMs: callMs, signal };
   const entity = entityOf(name);
@@ -102,7 +104,8 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
   const replaced = narrows(request, previous) ? previous : undefined;
   if (replaced !== undefined) await refuseConnected(cluster, name, "Without its present files", "", signal);
 
-  const { storage, grants, notes } = await provideStorage(cluster, request, previous, call);
+  const readCapacity = async (): Promise<Capacity> => (await memberWatchOf(daemon).cached()).report;
+  const { storage, grants, notes } = await provideStorage(cluster, request, previous, call, readCapacity);
   // A client's record is compared with the known pools, so a new pool must be known first.
   if (previous === undefined && storage.pool !== null) await cluster.cephView.renewed(refreshMs);
   const caps = capabilitiesFor(kind, grants);

@@ -29,6 +29,11 @@ export const mountPoint = z
     "the mount point must be an absolute path of letters, digits, '.', '_' and '-', without a trailing '/'",
   );
 
+export const imageBytes = z
+  .int()
+  .min(2 ** 20, "an image needs at least 1MiB")
+  .max(2 ** 50, "an image can have at most 1PiB");
+
 const connectRequest = z.strictObject({
   kind: clientKind,
   name: clientName,
@@ -39,10 +44,7 @@ const connectRequest = z.strictObject({
   mount: mountPoint.optional().describe("mount point on the client (Linux clients only)"),
   pool: storageName.optional().describe("existing RBD pool"),
   image: storageName.optional().describe("RBD image to map (Linux clients only)"),
-  size: z
-    .int()
-    .min(2 ** 20, "an image needs at least 1MiB")
-    .max(2 ** 50, "an image can have at most 1PiB")
+  size: imageBytes
     .optional()
     .describe("size in bytes with which the image is created if it is missing (Linux clients only)"),
   narrow: z

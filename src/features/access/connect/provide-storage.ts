@@ -4,6 +4,8 @@ import type { CallOptions } from "#ceph/command/commands.ts";
 import { CephProgram } from "#ceph/command/rbd.ts";
 import { parseAnswer } from "#ceph/command/schemas.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import { overcommitWarning } from "#features/storage/capacity/overcommit.ts";
 import { createFolder } from "#features/storage/file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { isReservedForShares } from "#features/storage/file-systems/reservation.ts";
@@ -61,6 +63,7 @@ export async function provideStorage(
   request: ConnectRequest,
   record: ClientRecord | undefined,
   call: Call,
+  readCapacity: () => Promise<Capacity>,
 ): Promise<ProvidedStorage> {
   const ceph = commandsOf(cluster);
   const rbd = CephProgram.own(pathsOf(cluster));
@@ -79,6 +82,8 @@ export async function provideStorage(
   const existingImage = image !== null && existingPool ? await readImage(rbd, [spec], call) : undefined;
   if (image !== null) checkImage(spec, existingImage, request.size, (record ?? request).image != null);
 
+  // The free space is unknown for a while after a pool was created, so it is read first.
+  const capacity = image !== null && !existingImage ? await readCapacity() : { pools: [], space: null };
   const notes: string[] = [...warnings];
   const isNewFileSystem = fs !== null && !names.includes(fs);
   // A recorded client must get its script even while the file system is down.
@@ -95,9 +100,12 @@ export async function provideStorage(
     if (record === undefined) await rbd.text("rbd", ["pool", "init", pool], call);
     if (image !== null && existingImage === undefined) {
       const bytes = request.size ?? defaultImageBytes;
+      const dataPool = companionOf(pools, pool)?.name ?? pool;
+      const warning = overcommitWarning({ data_pool: dataPool, bytes, used_bytes: 0 }, capacity);
       await rbd.text("rbd", ["create", spec, "--size", `${bytes}B`], call);
       notes.push(
         `Created the image ${spec} with ${formatBytes(bytes)}. The image uses disk space only for the data that is written to it.`,
+        ...(warning === null ? [] : [`Warning: ${warning}`]),
       );
     }
     const info = image === null ? undefined : (existingImage ?? (await readImage(rbd, [spec], call)));
@@ -169,7 +177,7 @@ function checkImage(
   } else if (size !== undefined && size !== info.size) {
     throw new MicrocephError(
       "USAGE",
-      `the image ${spec} already exists with ${info.size} bytes; omit --size, or change the size with rbd resize`,
+      `the image ${spec} already exists with ${info.size} bytes; omit --size, or enlarge the image with \`microceph image grow\``,
     );
   } else if (info.features.includes("journaling")) {
     throw new MicrocephError(

@@ -241,6 +241,14 @@ export const pageCalls = {
     confirm: ({ name, dry_run }) => (dry_run === true ? null : `disconnect ${name}`),
   }),
 
+  images: view(),
+  growImage: change(["name", "id", "size"], { accepts: namesId }),
+  planImageRemoval: view("name", "id"),
+  removeImage: change(["name", "id", "confirmed"], {
+    accepts: namesId,
+    confirm: ({ name }) => `delete ${name}`,
+  }),
+
   alertChannels: view(),
   addAlertChannel: change(["name", "kind", "url", "to", "from"]),
   removeAlertChannel: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
@@ -366,6 +374,11 @@ function downtimePhrase({ accept_downtime }: { readonly accept_downtime?: unknow
 
 function onlyRaises({ only_raise }: { readonly only_raise?: unknown }): boolean {
   return only_raise === true;
+}
+
+/** The page's list can be older than another image of the same name. */
+function namesId({ id }: { readonly id?: unknown }): boolean {
+  return id !== undefined;
 }
 
 function isCreatedFolder(path: unknown): boolean {

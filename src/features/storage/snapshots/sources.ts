@@ -113,7 +113,7 @@ export async function resolveSource(
   }
   const { pool } = target;
   if (await hasImage(node, `${pool}/${name}`, signal)) return { kind: "image", target, pool, name };
-  const hint = "Run `microceph pool list` to see the pools, and `rbd ls POOL` to see their images.";
+  const hint = "Run `microceph image list` to see the images.";
   throw new MicrocephError("NOT_FOUND", `there is no image ${pool}/${name}`, { hint });
 }
 

@@ -84,14 +84,18 @@ def list_named(cluster: rados.Rados, pool: str) -> Iterator[tuple[rados.Ioctx, s
     return (image for image in list_images(cluster, pool) if "source" not in image[2])
 
 
+def hosts_using(image: rbd.Image) -> list[str]:
+    """An image that is opened read-only gets no watcher, so such a caller does not find itself."""
+    addresses = {watcher["addr"] for watcher in image.watchers_list()}
+    if addresses:
+        time.sleep(BRIEF_USE_SECONDS)
+        addresses &= {watcher["addr"] for watcher in image.watchers_list()}
+    return sorted({re.sub(r"^v\d:|:\d+/\d+$", "", address) for address in addresses})
+
+
 def describe_open(_cluster: rados.Rados, context: rados.Ioctx, prefix: str, entry: Row) -> list[Row]:
-    # An image that is opened read-only gets no watcher, so the scan does not find itself.
     with rbd.Image(context, name=entry["name"], read_only=True) as image:
-        addresses = {watcher["addr"] for watcher in image.watchers_list()}
-        if addresses:
-            time.sleep(BRIEF_USE_SECONDS)
-            addresses &= {watcher["addr"] for watcher in image.watchers_list()}
-    hosts = sorted({re.sub(r"^v\d:|:\d+/\d+$", "", address) for address in addresses})
+        hosts = hosts_using(image)
     return [{"name": prefix + entry["name"], "hosts": hosts}] if hosts else []
 
 

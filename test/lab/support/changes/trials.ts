@@ -515,5 +515,7 @@ export const excused: Readonly<Partial<Record<PageChange, string>>> = {
   replacePageAuthority: "It restarts the gateways that the other trials use; see s3-certificates.test.ts.",
   enableIngress: "It moves the gateways that the other trials use; see virtual-ip-faults.test.ts.",
   setBackupCredentials: "It needs a backup server; see sftp-faults.test.ts and backup-servers.test.ts.",
+  growImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
+  removeImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
   enableNfs: "No screen makes this call.",
 };
