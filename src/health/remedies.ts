@@ -15,6 +15,7 @@ const viewTitles = {
   buckets: "buckets",
   clients: "clients",
   disks: "disks",
+  images: "virtual disks",
   nodes: "nodes",
   shares: "shares",
   snapshots: "snapshots",
@@ -329,12 +330,12 @@ export const remedies = {
     command: ({ name }: Named) => sh`microceph share usage ${name}`,
   },
   raiseShareQuota: {
-    view: "shares",
+    button: "Change quota",
     command: ({ name, size }: Named & { readonly size: string }) =>
       sh`microceph share set ${name} --quota ${size}`,
   },
   raiseBucketQuota: {
-    view: "buckets",
+    button: "Change quota",
     command: ({ name, options = "--quota none" }: Named & { readonly options?: string }) =>
       `${sh`microceph s3 bucket set ${name}`} ${options}`,
   },
@@ -428,7 +429,7 @@ export const remedies = {
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
   },
   removeImage: {
-    ...terminalOnly,
+    view: "images",
     command: ({ name }: Named, { snap }: Shell) =>
       `${snap === undefined ? "" : `${snap}.`}${sh`rbd rm ${name}`}`,
   },

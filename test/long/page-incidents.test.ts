@@ -154,6 +154,7 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await cluster.healthy("n1", minutes(2));
     await lab.kill("n2", "all");
     await lab.cut("n2");
+    await web.card("Health").getByText("If that does not help").click();
     await press("Remove node");
     await web.sees("Afterwards, the cluster has 1 node.", web.dialog);
     await web.inspect("dead-node-remove");

@@ -16,6 +16,7 @@ import { Badge, Card, Empty, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { mailServerUrl } from "../model/mail-server.ts";
 import { localTime } from "../model/words.ts";
+import { SilenceNotice } from "./silence-notice.tsx";
 
 const kinds: Readonly<Record<ChannelKind, { title: string; example: string; hint: string }>> = {
   ntfy: {
@@ -64,14 +65,7 @@ export function Alerts(): VNode {
       lead="The cluster sends a message when something breaks, gets worse, or is resolved."
       actions={channels.length > 0 && [silence, add]}
     >
-      {silencedUntil !== null && (
-        <Notice tone="warning">
-          <div class="row apart">
-            No alerts are sent until {localTime(silencedUntil)}.
-            <ActionButton label="End the silence" run={() => change("silenceAlerts", { seconds: 0 })} />
-          </div>
-        </Notice>
-      )}
+      <SilenceNotice />
       <Card title="Channels">
         <Shown answer={answer}>{() => <Channels channels={channels} add={add} />}</Shown>
       </Card>

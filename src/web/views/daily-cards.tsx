@@ -32,10 +32,16 @@ export function AnswerCard<T>({ title, link, answer, children }: AnswerCardProps
   );
 }
 
-/** @param incidentIds a change of the incidents discards the previous answers */
-export function SharesAndBackups({ incidentIds }: { readonly incidentIds: string }): VNode {
+/** A change of the incidents, or of their sentence about the shares, discards the previous answers. */
+export function SharesAndBackups({
+  incidentIds,
+  summary,
+}: {
+  readonly incidentIds: string;
+  readonly summary: string | undefined;
+}): VNode {
   // Each share costs a Ceph command, and an overview can stay open all day.
-  const shares = useAnswer(() => call("shares", {}), 20, incidentIds);
+  const shares = useAnswer(() => call("shares", {}), 20, `${incidentIds} ${summary}`);
   const targets = useAnswer(() => call("backupTargets", {}), 5, incidentIds);
   return (
     <div class="columns">

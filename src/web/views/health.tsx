@@ -50,7 +50,7 @@ interface IncidentCardProps {
 
 function IncidentCard({ incident, above }: IncidentCardProps): VNode {
   const { severity, title, evidence, symptoms, action } = incident;
-  const { title: headline, data, effects: others, advice } = incident.plain;
+  const { title: headline, data, effects: others, advice, fallback } = incident.plain;
   // The state of the data is the same for all incidents, so it is not repeated.
   const dataText = above.some((one) => one.plain.data === data) ? null : data;
   const effects = [dataText ?? [], others].flat().join(" ");
@@ -70,6 +70,11 @@ function IncidentCard({ incident, above }: IncidentCardProps): VNode {
           </p>
         )}
         <Advice advice={advice} />
+        {fallback && (
+          <Details summary="If that does not help">
+            <Advice advice={fallback} />
+          </Details>
+        )}
         <Details>
           {details.length > 0 && <Lines lines={details} />}
           <p>

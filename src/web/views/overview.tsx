@@ -9,6 +9,7 @@ import { FreeSpace, Protection } from "./capacity.tsx";
 import { AnswerCard, SharesAndBackups } from "./daily-cards.tsx";
 import { Pending } from "./joining.tsx";
 import { NextSteps } from "./next-steps.tsx";
+import { SilenceNotice } from "./silence-notice.tsx";
 import { UpdateNotice } from "./updates/update-offer.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
 
@@ -21,11 +22,12 @@ export function Overview(): VNode {
   const jobs = useRunningJobs();
   return (
     <>
+      <SilenceNotice />
       <Pending />
       {!isPreparingRollout(jobs) && <UpdateNotice />}
       <Work jobs={jobs} />
       <NextSteps />
-      {disks.length > 0 && <SharesAndBackups incidentIds={incidentIds} />}
+      {disks.length > 0 && <SharesAndBackups incidentIds={incidentIds} summary={incidents[0]?.summary} />}
       {disks.length > 0 && (
         <div class="columns">
           <AnswerCard title="Free space" answer={capacity}>

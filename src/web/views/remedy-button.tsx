@@ -14,7 +14,7 @@ import { Prose } from "../kit/layout.tsx";
 import { linkTo } from "../router.ts";
 import { AddCopy } from "./add-copy.tsx";
 import { AcceptHostKey, ChangeCredentials } from "./backups/backups-credentials.tsx";
-import { AbortUploads } from "./buckets/bucket-dialogs.tsx";
+import { AbortUploads, EditBucket } from "./buckets/bucket-dialogs.tsx";
 import { AddDisk } from "./disks/disk-add.tsx";
 import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
@@ -22,6 +22,7 @@ import { WhyItFailed } from "./job-details.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
 import { EmptyRecycleBin } from "./shares/share-dialogs.tsx";
 import { RepeatImport } from "./shares/share-import.tsx";
+import { ShareQuota } from "./shares/share-quota.tsx";
 import { ShareUsage } from "./shares/share-usage.tsx";
 import { Restore } from "./snapshots/snapshots-files.tsx";
 import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
@@ -151,6 +152,10 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return opens(<ChangeCredentials name={args.name} kind="s3" />);
     case "acceptHostKey":
       return opens(<AcceptHostKey name={args.name} fingerprint={args.key} />);
+    case "raiseShareQuota":
+      return opens(<ShareQuota name={args.name} />);
+    case "raiseBucketQuota":
+      return opens(<EditBucket bucket={args.name} />);
     case "abortUploads":
       return opens(<AbortUploads bucket={args.name} />);
     case "purgeSnapshots":

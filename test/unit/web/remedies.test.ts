@@ -11,6 +11,7 @@ import {
   check,
   crashes,
   factsAfter,
+  gateway,
   hostDead,
   osdExited,
   raised,
@@ -60,10 +61,12 @@ it("turns a recommended remedy into a button", () => {
   });
 });
 
-it("does not recommend a last resort, and names its node by ID", () => {
-  expect(shown(hostDead(3))).toMatchObject({
+it("shows one step for a dead node, keeps the last resort apart, and names its node by ID", () => {
+  expect(shown(hostDead(3), gateway(["n1", "n3"]))).toMatchObject({
     title: "Node n3 does not answer.",
-    advice: {
+    effects: [expect.stringContaining("missing copies")],
+    advice: { text: "Check the power and the network of n3, and start the node.", buttons: [] },
+    fallback: {
       text: expect.stringMatching(/Only if the node is permanently lost, choose “Remove node”\.$/),
       buttons: [{ kind: "removeNode", args: { member: ref("n3") }, isRecommended: false }],
     },

@@ -33,23 +33,23 @@ export function qualifiedName({ tenant, bucket }: BucketStats): string {
   return tenant === "" ? bucket : `${tenant}/${bucket}`;
 }
 
-export function bucketRow({ bucket, tenant, owner, usage }: BucketStats): S3Bucket {
+export function bucketRow({ bucket, tenant, owner, usage, bucket_quota: quota }: BucketStats): S3Bucket {
   const sum = (field: "num_objects" | "size_actual"): number =>
     Object.values(usage).reduce((total, part) => total + part[field], 0);
   const row = { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
   const uploads = usage["rgw.multimeta"]?.num_objects ?? 0;
-  return { ...row, ...(tenant !== "" && { tenant }), ...(uploads > 0 && { unfinished_uploads: uploads }) };
+  return {
+    ...row,
+    ...(tenant !== "" && { tenant }),
+    ...(uploads > 0 && { unfinished_uploads: uploads }),
+    ...(quota.enabled && quota.max_size >= 0 && { quota_bytes: quota.max_size }),
+    ...(quota.enabled && quota.max_objects >= 0 && { quota_objects: quota.max_objects }),
+  };
 }
 
 export function bucketDetails(stats: BucketStats): S3BucketDetails {
-  const { enabled, max_size, max_objects } = stats.bucket_quota;
-  const limit = (value: number): number | null => (enabled && value >= 0 ? value : null);
-  return {
-    ...bucketRow(stats),
-    versioning: versioningOf(stats),
-    quota_bytes: limit(max_size),
-    quota_objects: limit(max_objects),
-  };
+  const { quota_bytes = null, quota_objects = null, ...row } = bucketRow(stats);
+  return { ...row, versioning: versioningOf(stats), quota_bytes, quota_objects };
 }
 
 function versioningOf(stats: BucketStats): S3BucketDetails["versioning"] {

@@ -64,6 +64,8 @@ export const s3Bucket = z.object({
     .describe("includes earlier versions, and the parts and the record of each unfinished upload"),
   bytes: z.int(),
   unfinished_uploads: z.int().optional().describe("omitted if there are none"),
+  quota_bytes: z.number().nullish().describe("a list omits this if there is no limit"),
+  quota_objects: z.number().nullish().describe("a list omits this if there is no limit"),
 });
 export type S3Bucket = Shape<typeof s3Bucket>;
 export const createdBucket = s3Bucket.extend({ unchanged: unchangedFlag });

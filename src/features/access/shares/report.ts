@@ -287,6 +287,17 @@ function smbGateway(cluster: Member): Gateway {
   };
 }
 
+/** Whether the list of shares would call some shares unavailable because of their gateway or its address. */
+export function hasGatewayProblem(cluster: Member): boolean {
+  const shares = sharesOf(cluster.document.view().services);
+  const nfsProblem = (): string | null =>
+    gatewayProblem(placedReport(cluster, nfsKind), nfsKind.title) ?? nfsGateway(cluster).problem;
+  return (
+    (shares.some(({ smb }) => smb) && smbGateway(cluster).problem !== null) ||
+    (shares.some(({ nfs }) => nfs) && nfsProblem() !== null)
+  );
+}
+
 function smbEndpoint({ gateways: { smb }, served: all, smbStateOf }: Common, share: Share): Gateway {
   const served = all.get(share.name);
   const outage = smb.problem ?? (served ? lockout(share, "smb") : "no user has access");

@@ -57,6 +57,7 @@ export const incident = z.object({
       data: text.nullable(),
       effects: z.array(text).describe("the effect on services, and what the cluster will do by itself"),
       advice: plainAdvice,
+      fallback: plainAdvice.optional().describe("what to do if the advice does not help"),
     })
     .describe("the incident in the words of the web page, which avoids Ceph's terms"),
 });

@@ -1,5 +1,6 @@
 import type { CephHealth } from "#api/contract/health.ts";
 import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { hasGatewayProblem } from "#features/access/shares/report.ts";
 import { openPermits } from "#features/cluster/permits/entries.ts";
 import { placedServices } from "#features/cluster/services/redundancy.ts";
 import { SystemDiskWatch } from "#features/cluster/services/system-disk/watch.ts";
@@ -86,6 +87,7 @@ export function currentIncidents(
       moveService: graceOf("service", cluster?.document.view().settings[graceSettings.service]),
     },
     shares: cluster && health?.status === "HEALTH_ERR" ? sharesOf(cluster.document.view().services) : [],
+    hasGatewayProblem: () => cluster !== undefined && hasGatewayProblem(cluster),
     start: member?.startTimer.facts ?? noStart,
     unfound: cluster && surveyEntry.get(cluster.document.view().services),
     losses,

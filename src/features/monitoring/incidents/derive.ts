@@ -1,7 +1,7 @@
 import { type Condition, hasCode, severities, withCodes } from "#health/condition.ts";
 import { headlineOf } from "#health/headline.ts";
 import { pageAdvice } from "#health/report.ts";
-import { sentence, type Text } from "#health/text.ts";
+import { clause, say, sentence, type Text } from "#health/text.ts";
 import type { Incident } from "./contract.ts";
 import type { IncidentFacts } from "./facts.ts";
 import {
@@ -144,13 +144,27 @@ function nextCause(
 }
 
 function incidentOf(cause: Cause, all: readonly Cause[], { snap, mesh }: IncidentFacts): Incident {
-  const { id, code, advice, explains, data = null, services = [], automatic = null, nodes = [] } = cause;
+  const {
+    id,
+    code,
+    advice,
+    fallback,
+    explains,
+    data = null,
+    services = [],
+    automatic = null,
+    nodes = [],
+  } = cause;
   // An alert about a local incident is read far from "this node".
   const place = { snap, self: mesh.self.name };
   const inTerminal = (text: Text): string => sentence(text, { ...place, view: "terminal" }).text;
   const onPage = (text: Text): string => sentence(text, { ...place, view: "page" }).text;
+  const isForPage = (text: Text): boolean => clause(text, { view: "page" }) !== "";
   const title = headlineOf(cause.title, inTerminal);
-  const { text, command } = sentence(advice, { ...place, view: "terminal" });
+  const { text, command } = sentence(fallback ? say`${advice} ${fallback}` : advice, {
+    ...place,
+    view: "terminal",
+  });
   const isDataAffected = data?.state === "blocked" || data?.state === "damaged";
   // While another cause explains missing copies, nobody can tell whether these incidents have ended.
   const hidden = hasCode(explains, "PG_DEGRADED") ? ["disks", "recovery"] : [];
@@ -184,8 +198,11 @@ function incidentOf(cause: Cause, all: readonly Cause[], { snap, mesh }: Inciden
     plain: {
       title: onPage(title),
       data: data && onPage(data.text),
-      effects: [...services, ...(automatic === null ? [] : [automatic])].map(onPage),
+      effects: [...services, ...(automatic === null ? [] : [automatic])].flatMap((one) =>
+        isForPage(one) ? onPage(one) : [],
+      ),
       advice: pageAdvice(advice, place),
+      ...(fallback && { fallback: pageAdvice(fallback, place) }),
     },
   };
 }

@@ -111,6 +111,8 @@ export interface IncidentFacts {
   readonly start: StartFacts;
   /** Each share with the name of its file system. */
   readonly shares: readonly { readonly name: string; readonly fs: string }[];
+  /** Whether the list of shares reports a problem of a gateway or of its address. It is asked only during an incident. */
+  readonly hasGatewayProblem?: () => boolean;
   readonly unfound?: Survey | undefined;
   readonly losses?: readonly RecordedLoss[];
   /** The name of the target with the newest backup. It is needed only while there are losses. */

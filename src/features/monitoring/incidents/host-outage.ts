@@ -4,13 +4,14 @@ import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import { isElecting } from "#features/cluster/mesh/election.ts";
 import { slowPings, slowRequests } from "#health/ceph-checks.ts";
 import { type Condition, withCodes } from "#health/condition.ts";
-import type { Text } from "#health/text.ts";
+import { say, type Text, worded } from "#health/text.ts";
 import {
   checksOfDaemon,
   checksOfOsd,
   fileSystemEffect,
   notAnswering,
   serviceEffect,
+  servingNodes,
 } from "./service-effect.ts";
 import { cephNoticesMs, type Situation } from "./situation.ts";
 
@@ -68,7 +69,11 @@ export function outageOf(
       ...situation.services
         // A gateway is removed from a failed host before its successor starts, and is offline in between.
         .filter(({ nodes, isStarting }) => isStarting || nodes.some(({ id }) => isTheirs(id)))
-        .map((one) => serviceEffect(situation, one)),
+        .map((one) => {
+          const effect = serviceEffect(situation, one);
+          // The page names only the services that users miss.
+          return servingNodes(situation, one).length === 0 ? effect : worded(effect, say``);
+        }),
       ...(kinds.includes("mds") ? fileSystemEffect(situation) : []),
     ],
   };

@@ -39,6 +39,8 @@ export interface Cause
   readonly services?: readonly Text[];
   readonly automatic?: Text | null;
   readonly advice: Text;
+  /** What to do if the advice does not help. A terminal appends it, and the page shows it on request. */
+  readonly fallback?: Text | undefined;
   /** True if the evidence or the advice may name users' files. The title never does. */
   readonly namesFiles?: true;
   readonly nodes?: readonly Host[];

@@ -61,7 +61,7 @@ const shareStates = {
   unavailable: "some shares are unavailable",
 } as const;
 
-/** Null in a cluster without gateways for shares. */
+/** Null in a cluster without gateways for shares, and while the list of shares would contradict good news. */
 function sharesState(situation: Situation): keyof typeof shareStates | null {
   const needed = situation.services.filter(({ kind }) => ["smb", "nfs", "ingress"].includes(kind));
   if (needed.every(({ kind }) => kind === "ingress")) return null;
@@ -75,5 +75,6 @@ function sharesState(situation: Situation): keyof typeof shareStates | null {
       (service) => servingNodes(situation, service).length === 0 && !(isBypassed && holdsVirtualIp(service)),
     );
   if (isDown) return "unavailable";
-  return isBypassed ? "bypassed" : "work";
+  if (isBypassed) return "bypassed";
+  return situation.hasGatewayProblem?.() ? null : "work";
 }

@@ -23,6 +23,7 @@ import { activeRaise, type Raise } from "./full-ratio-plan.ts";
 import { type Holds, readHeldOsds } from "./holds/records.ts";
 import { type KeptEmpty, predictOverflow } from "./overflow.ts";
 import { readSnapshotFractions } from "./snapshot-space.ts";
+import { withoutDownReplicas } from "./stored-bytes.ts";
 import { newPoolName } from "./words.ts";
 
 /** Everything that the capacity reports need from Ceph and from `crushtool`. The rest is pure. */
@@ -72,7 +73,8 @@ export async function takeReading(
 ): Promise<Reading> {
   const manager = await ceph.mgrStat(call);
   const hasUsage = manager.available && isManagerReachable(manager.activeName ?? "");
-  const snapshot = await readSnapshot(ceph, { ...call, brief, disks, withoutUsage: !hasUsage });
+  const reported = await readSnapshot(ceph, { ...call, brief, disks, withoutUsage: !hasUsage });
+  const snapshot = hasUsage ? await withoutDownReplicas(ceph, reported, call) : reported;
   const raise = activeRaise({ fullRatio: snapshot.ratios.full, raises: await readRaises(ceph, call) });
   const metadataServers = await readMetadataServers(ceph, snapshot, call);
   if (!hasUsage)

@@ -10,6 +10,7 @@ import type { Call } from "#node/call.ts";
 import type { Handler } from "#node/feature.ts";
 import { configuredDisks, inventories, namedMembers, unknownHealthOf } from "#node/member/cluster-report.ts";
 import { daemonDepsOf } from "#node/runtime-of.ts";
+import { readFact } from "#state/document/fact-kind.ts";
 import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
 import { type DiskRequest, requestedPaths } from "./adding/disk-request.ts";
 import { parseDiskSpecs } from "./adding/disk-spec.ts";
@@ -17,6 +18,7 @@ import { bindDisks, needsPins, pinContents } from "./bound-disks.ts";
 import type { OsdResult } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
 import { unerasedOn } from "./removing/unerased-fact.ts";
+import { reservationsOf, reservedDisksFact, withReservations } from "./reserved-disks.ts";
 
 /** The request of a job of `disk add`. Throws USAGE for an expression or a size that cannot be read. */
 export function addRequestOf(request: DiskRequest): AddRequestDraft {
@@ -93,10 +95,18 @@ export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daem
   ];
   const members = namedMembers(cluster);
   return all.map((inventory) => {
-    const unerased = members.flatMap(
-      ({ id, name }) => (name === inventory.location && unerasedOn(nodes[id])) || [],
-    );
-    return { ...inventory, ...(unerased.length > 0 && { unerased }) };
+    const facts = members.flatMap(({ id, name }) => (name === inventory.location && nodes[id]) || []);
+    const unerased = facts.flatMap((one) => unerasedOn(one) ?? []);
+    const reserved =
+      inventory.location === own
+        ? reservationsOf(daemon.jobs.list())
+        : facts.flatMap((one) => readFact(reservedDisksFact, one) ?? []);
+    return {
+      ...inventory,
+      disks: withReservations(inventory.disks, reserved),
+      ...(inventory.partitions && { partitions: withReservations(inventory.partitions, reserved) }),
+      ...(unerased.length > 0 && { unerased }),
+    };
   });
 };
 

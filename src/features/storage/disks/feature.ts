@@ -34,6 +34,7 @@ import {
   vouchForReplacement,
 } from "./replacing/disk-replacement.ts";
 import { replacementOf, requestedAddFirst } from "./replacing/replacement-check.ts";
+import { ReservedDisks } from "./reserved-disks.ts";
 import { startWaitingOsds } from "./waiting-osds.ts";
 
 /** Disks, and the OSDs on them. */
@@ -51,7 +52,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     zeroingJob,
     ...Object.values(osdJobs),
   ],
-  resident: ZeroingJobs,
+  resident: [ZeroingJobs, ReservedDisks],
   keptFacts: [unerasedFact, fileDisksFact],
   conditions: (node) => [...osdConditions(node), ...unerasedConditions(node)],
   reconcilers: (member) => [...cleanOsds(member), ...startWaitingOsds(member), publishFileDisks(member)],

@@ -53,7 +53,9 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
       onSubmit={async (fields) => {
         const quota = enteredQuota(fields, answer.value?.quota_bytes ?? null);
         const versioning = fields.checked("versioning");
+        const mostObjects = fields.text("objects") === "" ? null : Number(fields.text("objects"));
         const edits = {
+          ...(mostObjects !== answer.value?.quota_objects && { quota_objects: mostObjects }),
           ...(quota !== undefined && { quota_bytes: quota }),
           ...(versioning !== (answer.value?.versioning === "enabled") && { versioning }),
         };
@@ -62,9 +64,19 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
       }}
     >
       <Shown answer={answer}>
-        {({ quota_bytes, versioning }) => (
+        {({ quota_bytes, quota_objects, versioning }) => (
           <>
             <QuotaField quota={quota_bytes} />
+            {quota_objects !== null && (
+              <Field
+                label="Maximum number of objects"
+                name="objects"
+                sends="quota_objects"
+                type="number"
+                optional
+                value={String(quota_objects)}
+              />
+            )}
             <Check
               name="versioning"
               label="Keep earlier versions"

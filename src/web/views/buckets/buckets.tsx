@@ -8,10 +8,10 @@ import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
 import { Shown } from "../../kit/feedback.tsx";
-import { Card, Empty, View } from "../../kit/layout.tsx";
+import { Badge, Card, Empty, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
-import { size } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
+import { QuotaUsage } from "../quota.tsx";
 import { AbortUploads, DeleteBucket, EditBucket, NewBucket } from "./bucket-dialogs.tsx";
 import { Keys, RemoveOwner } from "./bucket-keys.tsx";
 
@@ -45,20 +45,7 @@ export function Buckets(): VNode {
               columns={[
                 { title: "Bucket", cell: ({ name }) => <b>{name}</b> },
                 { title: "Owner", cell: ({ owner }) => owner },
-                {
-                  title: "Used",
-                  class: "number",
-                  cell: ({ bytes, objects, unfinished_uploads: uploads }) => (
-                    <>
-                      {size(bytes)}{" "}
-                      <small>
-                        {uploads
-                          ? `including ${counted(uploads, "unfinished upload")}`
-                          : counted(objects, "object")}
-                      </small>
-                    </>
-                  ),
-                },
+                { title: "Used", class: "number", cell: (bucket) => <Usage bucket={bucket} /> },
               ]}
               actions={(bucket) => <BucketActions bucket={bucket} />}
               empty={
@@ -87,6 +74,22 @@ async function list(): Promise<Listing> {
   if (!isServed && !pools.some(({ pool }) => pool === ".rgw.root")) return { buckets: [], owners: [] };
   const [buckets, owners] = await Promise.all([call("s3Buckets", {}), call("s3Users", {})]);
   return { buckets, owners };
+}
+
+function Usage({ bucket }: { readonly bucket: S3Bucket }): VNode {
+  const { name, bytes, objects, unfinished_uploads: uploads } = bucket;
+  const { quota_bytes: quota = null, quota_objects: mostObjects = null } = bucket;
+  const isFull = bytes >= (quota ?? Infinity) || objects >= (mostObjects ?? Infinity);
+  return (
+    <>
+      <QuotaUsage name={name} used={bytes} quota={quota} />{" "}
+      <small>
+        {uploads ? `including ${counted(uploads, "unfinished upload")}` : counted(objects, "object")}
+        {mostObjects !== null && ` (limit: ${counted(mostObjects, "object")})`}
+      </small>
+      {isFull && <Badge tone="error">Quota reached: refuses uploads</Badge>}
+    </>
+  );
 }
 
 function BucketActions({ bucket }: { readonly bucket: S3Bucket }): VNode {

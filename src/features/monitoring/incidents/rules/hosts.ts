@@ -147,6 +147,7 @@ function systemDiskFailed(situation: Situation, member: MemberStatus, fault: Sys
   return {
     ...cause,
     explains: [...cause.explains, ...monitorCrashes(situation, member)],
+    fallback: undefined,
     code: "SYSTEM_DISK_FAILED",
     title: say`${diskFaultOf(name, fault)}, so the {host|node} is running but out of service.`,
     advice:
@@ -222,7 +223,8 @@ function hostDown(situation: Situation, member: MemberStatus): Cause {
     title: say`{Host|Node} ${name} does not answer.`,
     data: situation.data(),
     automatic: first === undefined ? null : others.reduce((all, text) => say`${all} ${text}`, first),
-    advice: say`Check the power and the network of ${name}, and start the {host|node}. If the {host|node} is already running, ${readDaemonLog([name])} If the {host|node}'s system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
+    advice: say`Check the power and the network of ${name}, and start the {host|node}.`,
+    fallback: say`If the {host|node} is already running, ${readDaemonLog([name])} If the {host|node}'s system disk has failed, ${reinstallAndTakeBack({ id, name })}. Only if the {host|node} is permanently lost, ${mayRun("removeNode", { member: { id, name } })}.`,
     nodes: [member],
     ...outageOf(situation, [member]),
   };

@@ -37,6 +37,11 @@ it.each([
   ["a failed backup of shares", all(failedBackup, smb(["n1"])), "Your data is safe, and the shares work."],
   ["a dead gateway", all(hostDead(3), smb(["n3"])), "Your data is safe, but some shares are unavailable."],
   [
+    "a new gateway whose host lacks the virtual IP",
+    all(hostDead(3), smb(["n1"]), set({ hasGatewayProblem: () => true })),
+    "Your data is safe.",
+  ],
+  [
     "a firewall",
     all(condition("GATEWAY_UNREACHABLE", "blocked"), smb(["n1"])),
     "Your data is safe, but some shares are unavailable.",

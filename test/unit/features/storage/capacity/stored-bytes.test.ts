@@ -1,0 +1,52 @@
+import { expect, it, vi } from "vitest";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { overcommitWarning } from "#features/storage/capacity/overcommit.ts";
+import { withoutDownReplicas } from "#features/storage/capacity/stored-bytes.ts";
+import { gib, snapshotOf } from "#test/support/placement.ts";
+
+const healthy = await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data" }] });
+const poolid = healthy.pools[0]?.id ?? 0;
+
+/** osd.3 is down, the groups are on these OSDs, and Ceph reports 240 bytes. */
+const failed = (acting: number[]): PlacementSnapshot => ({
+  ...healthy,
+  osds: healthy.osds.map((osd) => ({ ...osd, up: osd.id !== 3 })),
+  pools: healthy.pools.map((pool) => ({
+    ...pool,
+    storedBytes: 240,
+    groups: pool.groups.map((group) => ({ ...group, acting })),
+  })),
+});
+const reporting = (osds: number[]) => ({
+  run: vi.fn(async () => ({ pool_statfs: osds.map((osd) => ({ poolid, osd, data_stored: 160 })) })),
+});
+
+it.each([
+  ["without the last report of the failed OSD", [1, 2], [1, 2, 3], 160],
+  ["as they are if a new manager has no such report", [1, 2], [1, 2], 240],
+  ["as they are until the groups have noticed the failure", [1, 2, 3], [1, 2, 3], 240],
+  ["as they are if the failed OSD has the only copy", [3], [3], 240],
+])("counts the stored bytes %s", async (_, acting, reported, expected) => {
+  const { pools } = await withoutDownReplicas(reporting(reported), failed(acting), {});
+  expect(pools[0]?.storedBytes).toBe(expected);
+});
+
+it("asks Ceph nothing while all OSDs are up", async () => {
+  const ceph = reporting([]);
+  await withoutDownReplicas(ceph, healthy, {});
+  expect(ceph.run).not.toHaveBeenCalled();
+});
+
+it.each([
+  [500, 0, "vms", 3.6 * gib, /offers 500.00 GiB, but the cluster has space for only 3.60 GiB/],
+  [10, 7, "vms", 3.6 * gib, /^fits$/],
+  [2, 0, "new", 3.6 * gib, /only 1.00 GiB/],
+  [2, 0, "vms", null, /free space is unknown/],
+])("judges an image of %d GiB with %d GiB written in the pool %s", (size, used, pool, free, expected) => {
+  const report = {
+    pools: [{ pool: "vms", writableBytes: free }],
+    space: { pool: "big", writableBytes: gib },
+  };
+  const image = { data_pool: pool, bytes: size * gib, used_bytes: used * gib };
+  expect(overcommitWarning(image, report) ?? "fits").toMatch(expected);
+});
