@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { jobError } from "#api/client.ts";
 import { job } from "#api/contract/jobs.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { outcomeOfJob } from "#features/outcomes.ts";
 import { run, say } from "#health/text.ts";
 import type { Json } from "#ids/json.ts";
 import { publicJob } from "#node/call.ts";
@@ -55,6 +56,7 @@ function jobs(runners: Record<string, JobRunner>): Jobs {
   return new Jobs({
     store,
     runners,
+    outcomeOf: outcomeOfJob,
     now: () => now,
     log: pino({ level: "silent" }),
     onChange: (job) => void changes.push(job),
@@ -340,4 +342,13 @@ it("keeps the last job of a topic, however many other jobs follow", async () => 
   }
   expect(all.get(id)?.state).toBe("success");
   expect(all.list()).toHaveLength(102);
+});
+
+it("stores the refusal of a job that has succeeded, and whether its caller has received that", async () => {
+  const all = jobs({ "disk.add": async () => ({ report: [{ error: "sdb is mounted" }] }) });
+  const { id } = all.start("disk.add", {});
+  const ended = await all.wait(id, 10_000);
+  expect(ended).toMatchObject({ state: "success", refusal: { message: "sdb is mounted" } });
+  if (ended) all.notice(ended, "received");
+  expect(all.get(id)?.notice).toBe("received");
 });

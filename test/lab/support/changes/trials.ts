@@ -1,4 +1,4 @@
-// What test/long/page-changes.test.ts does with each call of the page that changes something.
+// What test/long/page-changes*.test.ts do with each call of the page that changes something.
 import type { OutcomeKind } from "#api/contract/outcome.ts";
 import type { PageCall, PageChange, PageInput } from "#features/admin/page-server/page-calls.ts";
 
@@ -492,7 +492,7 @@ function machines({ host, osd }: Scene): Trial[] {
       gone: { osds: [noDisk.osdid] },
     },
     { call: "cancelDiskRemoval", input: disk, twice: refused, gone: noDisk },
-    { call: "removeDisk", input: disk, twice: refused, gone: noDisk, off: "failed" },
+    { call: "removeDisk", input: disk, twice: takesMinutes, gone: noDisk, off: "failed" },
     { call: "removeMember", input: node, twice: takesMinutes, gone: noNode, off: "failed" },
     { call: "rebootCluster", input: node, twice: needsSystemd, gone: noNode, off: needsSystemd },
   ];

@@ -44,3 +44,17 @@ it("tries again after a restart, and removes the owner of the interrupted run if
   await expect(creation).rejects.toThrow("second attempt");
   expect([...owners]).toEqual([]);
 });
+
+it.each([
+  [null, true],
+  [{ isNewOwner: true }, undefined],
+])(
+  "reports a bucket as unchanged, unless an interrupted run may have created it (%j)",
+  async (memory, expected) => {
+    const users = {
+      ...usersOf(new Set(["alice"])),
+      buckets: async () => [{ ...request, objects: 3, bytes: 9 }],
+    };
+    expect((await createWithOwner(users, request, { ...firstRun, memory })).unchanged).toBe(expected);
+  },
+);

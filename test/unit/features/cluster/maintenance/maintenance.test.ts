@@ -119,6 +119,19 @@ beforeEach(() => {
   flagged = new Set();
 });
 
+it("reports that a node is still off after its maintenance, and that a second end changes nothing", async () => {
+  await set("n2", "maintenance");
+  vi.spyOn(cluster.presence, "stateOf").mockReturnValue("dead");
+  try {
+    const ended = await ask("n2", "non-maintenance", {});
+    expect([ended.done, ended.offline, ended.unchanged]).toEqual([true, true, undefined]);
+  } finally {
+    vi.mocked(cluster.presence.stateOf).mockRestore();
+  }
+  const again = await ask("n2", "non-maintenance", {});
+  expect([again.done, again.offline, again.unchanged]).toEqual([true, undefined, true]);
+});
+
 it("data of the host alone stays where it is, also when the host's name is that of an OSD", async () => {
   members = ["2", "n1", "n3"];
   seats = members;
