@@ -67,7 +67,8 @@ function withPending(
 }
 
 function addedTarget({ name, created, sftp }: ChangeResult<"addBackupTarget">): string {
-  return `Added ${name}${sftp?.path ? ` at ${sftp.path}` : ""}${created ? "" : ", which already contains backups"}.`;
+  const place = sftp?.path ? ` at ${sftp.path}` : "";
+  return created ? `Added ${name}${place}.` : `The target ${name} uses the existing repository${place}.`;
 }
 
 const unlessNoRollout = ({ rollout }: { readonly rollout: string | null }): Maybe =>
@@ -215,7 +216,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     says: ({ wanted }) => `The virtual IP is ${wanted?.vip?.split("/")[0]}.`,
     unless: whereRunning,
   },
-  createS3User: { says: ({ name }) => `Created the owner ${name}.` },
+  createS3User: { says: ({ name }) => `The owner ${name} is set up.` },
   createS3Key: { says: ({ keys }) => `Created the key ${keys.at(-1)?.access_key}.` },
   removeS3Key: { says: () => "Removed the key." },
   removeS3User: { says: ({ name }) => `Removed ${name}.` },
@@ -297,7 +298,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       `Deleted ${name}${snapshots === 0 ? "" : ` and its ${counted(snapshots, "snapshot")}`}.`,
   },
 
-  addAlertChannel: { says: ({ name }) => `Added ${name}. Choose “Test” to check the channel.` },
+  addAlertChannel: { says: ({ name }) => `The channel ${name} is set up. Choose “Test” to check it.` },
   removeAlertChannel: { says: ({ name }) => `Removed ${name}.` },
   testAlertChannels: {
     says: (results) =>

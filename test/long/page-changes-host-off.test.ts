@@ -1,6 +1,6 @@
 // Each change of the page is made while the host of the shares, the backups and the alert server is off. The page's
 // message and the history must agree with the cluster's state.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, it } from "vitest";
 import { TrialRun } from "#test/lab/support/changes/trial-run.ts";
 import { lastGroup } from "#test/lab/support/changes/trials.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
@@ -22,10 +22,10 @@ labSuite("the changes of the web page while a host is off", () => {
     run.webhook[Symbol.dispose]();
     await lab.kill(run.scene.host, "all");
     const isOff = async (): Promise<true | undefined> => {
-const member = (await lab.mesh(run.pageHost)).members.find(({ name }) => name === run.scene.host);
-return (member?.presence !== "alive" && member?.presence !== "suspect") || undefined;
-};
-await lab.waitFor("the host to count as off", isOff, minutes(2));
+      const member = (await lab.mesh(run.pageHost)).members.find(({ name }) => name === run.scene.host);
+      return (member?.presence !== "alive" && member?.presence !== "suspect") || undefined;
+    };
+    await lab.waitFor("the host to count as off", isOff, minutes(2));
   });
   afterAll(async () => {
     run?.webhook[Symbol.dispose]();

@@ -20,14 +20,14 @@ export const createShareJob = defineJob({
     const exists =
       !work.isResumed && findShare(work.cluster.document.view().services, request.name) !== undefined;
     if (!exists && !work.isResumed) work.remember({ isNew: true });
-    if (newUser === undefined)
-      return { ...(await runCreation(request, work)), ...(exists && { unchanged: true as const }) };
+    const flag = exists ? { unchanged: true as const } : {};
+    if (newUser === undefined) return { ...(await runCreation(request, work)), ...flag };
     const created = await runCreation(request, work).catch(async (error: unknown) => {
       // A daemon that stops needs the pending user when it resumes the job.
       if (!work.signal.aborted) await discardPendingUser(newUser, work).catch(() => undefined);
       throw error;
     });
     await createHomesJob.run(work.daemon, { users: [newUser] }, work);
-    return created;
+    return { ...created, ...flag };
   },
 });

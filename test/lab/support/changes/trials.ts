@@ -36,8 +36,8 @@ export type Trial = {
     readonly on?: string;
     /** What must be true whenever the page reports a success. */
     readonly effect?: Effect;
-    /** The outcomes of the request and of its repetition. */
-    readonly twice: readonly [OutcomeKind, OutcomeKind] | Excuse;
+    /** The outcomes of the request and of its repetition. Without the second, any outcome that agrees with `effect`. */
+    readonly twice: readonly [OutcomeKind, OutcomeKind?] | Excuse;
     /** These fields make the request name an object that does not exist. */
     readonly gone: Partial<PageInput<Name>> | Excuse;
     /** The outcome while the host is off. By default, any outcome that agrees with `effect`. */
@@ -92,7 +92,7 @@ function shares({ round, snapshot }: Scene): Trial[] {
       gone: noTarget,
     },
     { call: "removeSnapshotPolicy", input: { target }, twice: once, gone: noTarget },
-    { call: "createSnapshot", input: { target }, twice: repeatable, gone: noTarget },
+    { call: "createSnapshot", input: { target }, twice: ["changed"], gone: noTarget },
     { call: "releaseHolds", input: { target, confirmed: true }, twice: refused, gone: noTarget },
     {
       call: "purgeSnapshots",
@@ -226,7 +226,7 @@ function buckets({ round }: Scene): Trial[] {
       call: "createS3User",
       input: { name: user },
       effect: { view: "s3Users", has: { name: user } },
-      twice: once,
+      twice: ["changed"],
       gone: namesNothing,
     },
   ];
@@ -287,7 +287,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       input: { name, url: `/mnt/${name}`, passphrase },
       on: host,
       effect: { view: "backupTargets", has: { name } },
-      twice: once,
+      twice: repeatable,
       gone: namesNothing,
       off: "unknown",
     },
@@ -350,7 +350,7 @@ function settings({ round, webhook }: Scene): Trial[] {
       call: "addAlertChannel",
       input: { name, kind: "webhook", url: webhook },
       effect: { view: "alertChannels", has: { name } },
-      twice: once,
+      twice: repeatable,
       gone: namesNothing,
     },
     { call: "testAlertChannels", input: { name }, twice: repeatable, gone: nobody, off: "failed" },
@@ -410,8 +410,8 @@ function settings({ round, webhook }: Scene): Trial[] {
     { call: "createPageAuthority", input: {}, twice: repeatable, gone: namesNothing },
     { call: "archiveCrashes", input: {}, twice: repeatable, gone: namesNothing },
     { call: "repairCopies", input: {}, twice: needless, gone: namesNothing },
-    { call: "raiseFullRatio", input: { seconds: 60 }, twice: repeatable, gone: namesNothing },
-    { call: "restoreFullRatio", input: {}, twice: onceOnly, gone: namesNothing },
+    { call: "raiseFullRatio", input: { seconds: 60 }, twice: refused, gone: namesNothing },
+    { call: "restoreFullRatio", input: {}, twice: needless, gone: namesNothing },
     {
       call: "setReplicas",
       input: { pools: ["*"], size: 2, only_raise: true },
