@@ -81,10 +81,14 @@ export class TrialRun {
     return has ? contains(reply, has) : !contains(reply, lacks ?? {});
   }
 
-  async #attempt(trial: Trial, occasion: string, expected?: OutcomeKind): Promise<Outcome> {
+  async #attempt(
+    trial: Pick<Trial, "call" | "on" | "effect"> & { readonly input: object },
+    occasion: string,
+    expected?: OutcomeKind,
+  ): Promise<Outcome> {
     const { call, input, on, effect } = trial;
     const before = effect && (await this.#holds(effect));
-    const outcome = await this.page.change(call, input, on);
+    const outcome = await this.page.change(call, input as Trial["input"], on);
     const { kind, code = "", text } = outcome;
     const label = `${call}, ${occasion}: ${kind} ${code} "${text}"`;
     process.stdout.write(`${label}\n`);
@@ -105,17 +109,13 @@ export class TrialRun {
 
   async tryWhileOn(trials: readonly Trial[]): Promise<void> {
     for (const trial of trials) {
-      const { twice, gone, input } = trial;
+      const { call, on, twice, gone, input } = trial;
       if (!("excuse" in twice)) {
         await this.#attempt(trial, "first", twice[0]);
         await this.#attempt(trial, "repeated", twice[1]);
       }
       if (!("excuse" in gone))
-        await this.#attempt(
-          { ...trial, input: { ...input, ...gone }, effect: undefined } as Trial,
-          "gone",
-          "failed",
-        );
+        await this.#attempt({ call, input: { ...input, ...gone }, ...(on && { on }) }, "gone", "failed");
     }
   }
 
