@@ -27,7 +27,7 @@ export class Accounts implements Resident {
       nodeName: (target) => this.nodeName(target),
       waitForOwnJob: (id) => node.jobs.wait(id, jobWaitMs),
       now: () => node.now(),
-      storesEndings: () => node.cluster === null || formatOf(node.cluster) >= formatFor.historyEndings,
+      storesEndings: () => node.cluster !== null && formatOf(node.cluster) >= formatFor.historyEndings,
     });
     this.replica.onChange(() => void this.follow());
     node.resident(Certificates).recordChange = (route) => this.activity.recordCommand(route, {});
