@@ -114,8 +114,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
         : `${node} is back in service.`,
     unless: ({ node, done, steps, offline, unchanged: isSame }, request) => {
       if (!done) {
-        const reason = steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
+        const { error: reason = "a step has failed", advice } = steps.find(({ error }) => error !== "") ?? {};
         const verb = request?.status === "maintenance" ? "start" : "end";
+        if (request && advice)
+          return { ...failed("MAINTENANCE_FAILED", `Maintenance of ${node} cannot ${verb}`), advice };
         return failed(
           "MAINTENANCE_FAILED",
           request ? `Maintenance of ${node} cannot ${verb}: ${reason}` : reason,

@@ -169,6 +169,13 @@ export const remedies = {
 
   // Members
   approveNode: { view: "nodes", command: ({ name }: Named) => sh`microceph mesh approve ${name}` },
+  admitDenied: {
+    button: "Admit",
+    command: ({
+      name,
+    }: Named & { readonly id: string; readonly fingerprint: string; readonly windowOpen: boolean }) =>
+      sh`microceph mesh approve ${name}`,
+  },
   listNodes: { view: "nodes", command: "microceph mesh status" },
   addPeer: { ...terminalOnly, command: "microceph mesh add ADDRESS" },
   chooseCluster: { ...terminalOnly, command: "microceph mesh join CLUSTER" },
@@ -343,7 +350,15 @@ export const remedies = {
     button: "Delete unfinished uploads",
     command: ({ name }: Named) => sh`microceph s3 bucket abort-uploads ${name} --yes-i-really-mean-it`,
   },
-  setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },
+  setPassword: {
+    button: "Change password",
+    command: ({ name }: Named) => sh`microceph user set-password ${name}`,
+  },
+  setSomePassword: { view: "users", command: "microceph user set-password NAME" },
+  resetAccount: {
+    button: "Reset password",
+    command: ({ name }: Named) => sh`microceph account set-password ${name}`,
+  },
   setLanName: { ...terminalOnly, command: "microceph name set NAME" },
   disableLanName: { ...terminalOnly, command: "microceph disable name" },
   connectClient: {

@@ -1,6 +1,6 @@
 import type { MeshStatus } from "#api/contract/mesh-status.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { mayRun, say, type Text } from "#health/text.ts";
+import { mayRun, say, type Text, worded } from "#health/text.ts";
 import type { AdmissionPlan, Conflict } from "#mesh/membership/admission-facts.ts";
 
 const problem = ({ detail }: Conflict): Text => say`${detail}`;
@@ -38,8 +38,10 @@ const denied = defineCondition<AdmissionPlan["pending"][number]>({
   code: "DENIED_NODE",
   severity: "warning",
   isDeliberate: true,
-  problem: ({ id, name, address }) => say`${name} (${id}) at ${address} was denied admission`,
-  advice: ({ name }) => say`to admit it, ${mayRun("approveNode", { name })}`,
+  problem: ({ id, name, address }) =>
+    say`${name}${worded(say` (${id})`, say``)} at ${address} was denied admission`,
+  advice: ({ id, name, fingerprint, windowOpen }) =>
+    say`to admit it, ${mayRun("admitDenied", { id, name, fingerprint, windowOpen })}`,
 });
 
 /**

@@ -27,6 +27,6 @@ export async function change<Name extends PageChange>(
     : reply;
   const result = ended as ChangeResult<Name>;
   const outcome = outcomeOf(name, result, input, member?.name);
-  if (outcome.kind === "failed") throw Refusal.reported({ code: outcome.code, message: outcome.text });
+  if (outcome.kind === "failed") throw Refusal.reported({ ...outcome, message: outcome.text });
   return { ...outcome, result };
 }

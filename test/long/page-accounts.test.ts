@@ -96,7 +96,7 @@ labSuite("accounts of the web page", () => {
 
   it("creates the first administrator from a link, and keeps her signed in while the cluster forms", async () => {
     await submit(page, { Name: "Alice", Password: passwords.alice, "Repeat the password": "something else" });
-    await page.getByText("The two passwords differ").waitFor();
+    await page.getByText("the two passwords differ").waitFor();
     await web.inspect("first-administrator");
     await submit(page, { "Repeat the password": passwords.alice });
     await page.getByText("alice", { exact: true }).waitFor();

@@ -355,6 +355,11 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await web.submit();
     await cluster.formed(["n1", "n2"]);
     expect((await lab.mesh("n3")).self.state).toBe("fresh");
+    await web.go("Checks");
+    await web.button("Admit").click();
+    await web.sees("Approve n3", web.dialog);
+    await web.closeDialog();
+    await web.go("Nodes");
     await web.button("Start maintenance of n1").click();
     await web.sees("Maintenance of n1 cannot start", web.dialog);
     await web.closeDialog();

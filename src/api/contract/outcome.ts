@@ -1,3 +1,5 @@
+import type { PlainAdvice } from "./shape.ts";
+
 /** How an operation can end. */
 export const outcomeKinds = ["changed", "unchanged", "partial", "failed", "cancelled", "unknown"] as const;
 export type OutcomeKind = (typeof outcomeKinds)[number];
@@ -9,6 +11,8 @@ export interface Outcome {
   readonly text: string;
   /** The code of that error. */
   readonly code?: string;
+  /** What to do about that error. */
+  readonly advice?: PlainAdvice;
 }
 
 export const outcomeNames: Readonly<Record<OutcomeKind, string>> = {

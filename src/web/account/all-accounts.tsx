@@ -12,7 +12,7 @@ import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Choice, Field, type Fields } from "../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
-import { Card, Empty } from "../kit/layout.tsx";
+import { Card, Empty, Notice } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
 import { localTime } from "../model/words.ts";
 import { useViewer } from "../session.tsx";
@@ -51,7 +51,16 @@ export function AllAccounts(): VNode {
               { title: "Password set", class: "number", cell: (one) => localTime(one.password_set_at) },
             ]}
             // Administrators cannot lock themselves out here.
-            actions={(account) => account.name !== viewer.name && <AccountMenu account={account} />}
+            actions={(account) =>
+              account.name !== viewer.name && (
+                <AccountMenu
+                  account={account}
+                  isOnlyAdministrator={all.every(
+                    (one) => (one.role === "administrator") === (one === account),
+                  )}
+                />
+              )
+            }
             empty={
               <Empty icon={UserCog} title="No accounts yet">
                 With an account, you can sign in on every node, and routine jobs need no terminal.
@@ -77,21 +86,41 @@ function NewAccount({ initialRole }: { readonly initialRole: Role }): VNode {
   );
 }
 
-function AccountMenu({ account }: { readonly account: AccountRow }): VNode {
-  const { name } = account;
+export function ResetPassword({ name }: { readonly name: string }): VNode {
   const reset = async (fields: Fields): Promise<Outcome> =>
     change("resetAccount", { name, password: newPassword(fields) });
+  return (
+    <FormDialog title={`Reset the password of ${name}`} submit="Reset password" onSubmit={reset}>
+      <p>This also turns two-step sign-in off, and signs {name} out everywhere.</p>
+      <NewPasswordFields label="New password" />
+    </FormDialog>
+  );
+}
+
+interface AccountProps {
+  readonly account: AccountRow;
+  readonly isOnlyAdministrator: boolean;
+}
+
+function LastAdministratorWarning({ name }: { readonly name: string }): VNode {
+  return (
+    <Notice tone="warning">
+      {name} is the only administrator. Afterwards, changes on this page need a new link from{" "}
+      <code>microceph ui</code>, which you run in a terminal on a node.
+    </Notice>
+  );
+}
+
+function AccountMenu({ account, isOnlyAdministrator }: AccountProps): VNode {
+  const { name } = account;
   const remove = async (typed: string): Promise<Outcome> => change("removeAccount", { name }, { typed });
   return (
     <Menu label={`Actions for ${name}`}>
       <DialogButton label="Change role" icon={UserCog}>
-        <ChangeRole account={account} />
+        <ChangeRole account={account} isOnlyAdministrator={isOnlyAdministrator} />
       </DialogButton>
       <DialogButton label="Reset password" icon={KeyRound}>
-        <FormDialog title={`Reset the password of ${name}`} submit="Reset password" onSubmit={reset}>
-          <p>This also turns two-step sign-in off, and signs {name} out everywhere.</p>
-          <NewPasswordFields label="New password" />
-        </FormDialog>
+        <ResetPassword name={name} />
       </DialogButton>
       <DialogButton label="Remove" icon={Trash2} tone="danger">
         <ConfirmDialog
@@ -101,18 +130,20 @@ function AccountMenu({ account }: { readonly account: AccountRow }): VNode {
           onConfirm={remove}
         >
           <p>{name} is signed out everywhere and can no longer sign in. Shares and files are not affected.</p>
+          {isOnlyAdministrator && <LastAdministratorWarning name={name} />}
         </ConfirmDialog>
       </DialogButton>
     </Menu>
   );
 }
 
-function ChangeRole({ account: { name, role: before } }: { readonly account: AccountRow }): VNode {
+function ChangeRole({ account: { name, role: before }, isOnlyAdministrator }: AccountProps): VNode {
   const [role, setRole] = useState(before);
   const submit = async (): Promise<Outcome> => change("setAccountRole", { name, role });
   return (
     <FormDialog title={`Change the role of ${name}`} submit="Change role" onSubmit={submit}>
       <Choice label="Role" name="role" options={roleOptions} value={role} onChange={setRole} />
+      {isOnlyAdministrator && role !== before && <LastAdministratorWarning name={name} />}
     </FormDialog>
   );
 }

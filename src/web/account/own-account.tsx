@@ -67,7 +67,7 @@ function ChangePassword(): VNode {
   return (
     <FormDialog title="Change password" submit="Change password" onSubmit={submit}>
       <CurrentPassword />
-      <NewPasswordFields label="New password" />
+      <NewPasswordFields label="New password" sends="new_password" />
     </FormDialog>
   );
 }

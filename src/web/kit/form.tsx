@@ -38,7 +38,8 @@ export function Form({
   const action = useAction();
   const isBusy = action.progress !== null;
   const form = useRef<HTMLFormElement>(null);
-  const refused = useRefusedField(form, action.refusal);
+  // A busy form may hide its fields, which then cannot take the focus.
+  const refused = useRefusedField(form, isBusy ? undefined : action.refusal);
   return (
     <form
       ref={form}

@@ -1,6 +1,7 @@
 // Who gets which access to a share, as a form shows and changes it.
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import { offers } from "#features/access/shares/share-text.ts";
+import type { UserRow } from "#features/access/users/contract.ts";
 import type { PageInput } from "#features/admin/page-server/page-calls.ts";
 import {
   type Access,
@@ -52,6 +53,14 @@ export function withAllUsers(lists: Lists, allUsers: boolean, users: readonly Us
 export function withoutNeedlessDenials(lists: Lists, users: readonly User[]): Lists {
   const needless = users.filter((user) => inheritedAccess(lists, user) === null).map(({ name }) => name);
   return { ...lists, deniedUsers: lists.deniedUsers?.filter((name) => !needless.includes(name)) };
+}
+
+/** The shares that no other user can open, except the user's home folder. */
+export function sharesOnlyOf({ name, home, shares = [] }: UserRow, users: readonly UserRow[]): string[] {
+  const others = new Set(
+    users.flatMap((one) => (one.name === name ? [] : (one.shares ?? []).map((share) => share.name))),
+  );
+  return shares.map((share) => share.name).filter((share) => share !== home && !others.has(share));
 }
 
 const accessLabels = { write: "Read and write", read: "Read only" } as const;

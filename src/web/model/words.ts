@@ -14,9 +14,12 @@ export function size(bytes: number): string {
   return formatBytes(bytes).replace(/^\d+\.\d+/, (number) => String(Number(Number(number).toFixed(1))));
 }
 
-/** A size that the user has typed; undefined if it is not one. The unit is required, because 500 bytes is never meant. */
+/**
+ * A size that the user has typed; undefined if it is not one. The unit is required, because 500 bytes is never meant.
+ * A comma is a decimal mark, unless it could also separate thousands.
+ */
 export function typedSize(text: string): number | undefined {
-  return /\d ?[kmgtpe]/i.test(text) ? byteSize(text) || undefined : undefined;
+  return /\d ?[kmgtpe]/i.test(text) ? byteSize(text.replace(/,(?=\d{1,2}\D)/, ".")) || undefined : undefined;
 }
 
 /** A time of the API, in the browser's time zone and language. */

@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import type { PendingNode } from "#api/contract/mesh-status.ts";
+import type { Remedy } from "#health/remedies.ts";
 import { call } from "../api.ts";
 import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
@@ -78,7 +79,11 @@ export function Pending(): VNode | null {
 }
 
 /** The requests name the PeerId, because another node may take the same name meanwhile. */
-function Approve({ node: { id, name, fingerprint, windowOpen } }: { readonly node: PendingNode }): VNode {
+export function Approve({
+  node: { id, name, fingerprint, windowOpen },
+}: {
+  readonly node: Remedy<"admitDenied">["args"];
+}): VNode {
   return (
     <FormDialog
       title={`Approve ${name}`}
@@ -86,8 +91,8 @@ function Approve({ node: { id, name, fingerprint, windowOpen } }: { readonly nod
       onSubmit={() => change("approve", { nodes: [id] })}
     >
       <p>
-        Every node has full control of the cluster and its data. Open the new node's web page, or run{" "}
-        <code>microceph mesh fingerprint</code> on it, and check that it shows these words:
+        Every node has full control of the cluster and its data. Run <code>microceph mesh fingerprint</code>{" "}
+        on the new node, and check that it shows these words:
       </p>
       <p class="figure">{fingerprint}</p>
       {!windowOpen && (
@@ -107,7 +112,7 @@ function Deny({ node: { id, name } }: { readonly node: PendingNode }): VNode {
       tone="danger"
       onSubmit={() => change("deny", { node: id })}
     >
-      <p>The node cannot join, and is no longer listed. You can undo this only in a terminal.</p>
+      <p>The node cannot join, and is no longer listed. You can admit it later under Checks.</p>
     </FormDialog>
   );
 }

@@ -11,6 +11,7 @@ export function QuotaField({ quota }: { readonly quota: number | null }): VNode 
     <Field
       label="Quota"
       name="quota"
+      sends="quota_bytes"
       optional
       value={textOf(quota)}
       hint="The maximum amount of data, such as 500 GiB or 2 TiB. GB and TB also mean GiB and TiB here."
@@ -24,7 +25,7 @@ export function enteredQuota(fields: Fields, before: number | null): number | nu
   if (text === textOf(before)) return undefined;
   const quota = text === "" ? null : typedSize(text);
   if (quota === undefined)
-    throw new Refusal("USAGE", "Enter the quota with a unit, such as 500 GiB or 2 TiB");
+    throw Refusal.at("quota", "enter a number with a unit, such as 500 GiB or 1.5 TiB");
   return quota;
 }
 

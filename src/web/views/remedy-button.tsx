@@ -4,6 +4,7 @@ import type { PlainAdvice } from "#api/contract/shape.ts";
 import { confirmationOf, type PageInput } from "#features/admin/page-server/page-calls.ts";
 import { scheduledTime } from "#features/storage/snapshots/scheduling/retention.ts";
 import type { ButtonKind, Remedy } from "#health/remedies.ts";
+import { ResetPassword } from "../account/all-accounts.tsx";
 import { change } from "../change.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
@@ -19,6 +20,7 @@ import { AddDisk } from "./disks/disk-add.tsx";
 import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
 import { WhyItFailed } from "./job-details.tsx";
+import { Approve } from "./joining.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
 import { EmptyRecycleBin } from "./shares/share-dialogs.tsx";
 import { RepeatImport } from "./shares/share-import.tsx";
@@ -29,6 +31,7 @@ import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
 import { ExpectMassChanges, ReleaseHolds } from "./snapshots/snapshots-release.tsx";
 import { RebootNodes, RunUpdate } from "./updates/rollout-dialogs.tsx";
 import { Upgrade } from "./updates/versions.tsx";
+import { ChangePassword } from "./users.tsx";
 
 /** What to do about an incident or a finding, with a button for each remedy that the page can carry out. */
 export function Advice({ advice: { text, command, buttons } }: { readonly advice: PlainAdvice }): VNode {
@@ -88,6 +91,12 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return <ActionButton {...look} run={(report) => endMaintenance(args.member, report)} />;
     case "removeNode":
       return opens(<RemoveNode member={args.member} />);
+    case "admitDenied":
+      return opens(<Approve node={args} />);
+    case "setPassword":
+      return opens(<ChangePassword name={args.name} />);
+    case "resetAccount":
+      return opens(<ResetPassword name={args.name} />);
     case "takeBack":
       return opens(<TakeBack {...args} />);
     case "cancelShutdown":

@@ -10,8 +10,9 @@ import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Field, type Fields } from "../kit/form.tsx";
 import { ConfirmDialog, type Ending, FormDialog } from "../kit/form-dialog.tsx";
-import { Card, Empty, View } from "../kit/layout.tsx";
+import { Card, Empty, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
+import { sharesOnlyOf } from "../model/share-access.ts";
 import { localTime } from "../model/words.ts";
 import { UserShares } from "./shares/share-access.tsx";
 
@@ -49,7 +50,7 @@ export function Users(): VNode {
                   cell: ({ password_set_at }) => localTime(password_set_at),
                 },
               ]}
-              actions={(user) => <UserMenu user={user} />}
+              actions={(user) => <UserMenu user={user} users={all} />}
               empty={
                 <Empty icon={UsersIcon} title="No users yet">
                   Give each person their own user. You can then decide for each share who may read it and who
@@ -89,19 +90,28 @@ function GroupsField({ groups }: { readonly groups: readonly string[] }): VNode 
     <Field
       label="Groups"
       name="groups"
+      sends="add_groups"
       optional
       value={groups.join(", ")}
-      hint="Names such as family or kids. You can give a whole group access to a share."
+      hint="Names such as family or kids, separated by commas. You can give a whole group access to a share."
     />
   );
 }
 
+/** Throws USAGE. */
 function enteredGroups(fields: Fields): string[] {
-  return fields
+  const groups = fields
     .text("groups")
     .toLowerCase()
-    .split(/[\s,;@]+/)
+    .split(/[,;@]/)
+    .map((group) => group.trim())
     .filter(Boolean);
+  const spaced = groups.find((group) => /\s/.test(group));
+  if (spaced === undefined) return groups;
+  throw Refusal.at(
+    "groups",
+    `a name cannot contain a space. Write ${spaced.replace(/\s+/g, "-")} for one group, or separate several groups with commas`,
+  );
 }
 
 function HomeFolders(): VNode {
@@ -141,17 +151,25 @@ function HomeFolders(): VNode {
   );
 }
 
-function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRow }): VNode {
+export function ChangePassword({ name }: { readonly name: string }): VNode {
+  return (
+    <FormDialog
+      title={`Change the password of ${name}`}
+      submit="Change password"
+      onSubmit={async (fields) => change("setUserPassword", { name, password: enteredPassword(fields) })}
+    >
+      <PasswordFields />
+    </FormDialog>
+  );
+}
+
+function UserMenu({ user, users }: { readonly user: UserRow; readonly users: readonly UserRow[] }): VNode {
+  const { name, groups = [], home } = user;
+  const soleShares = sharesOnlyOf(user, users);
   return (
     <Menu label={`Actions for ${name}`}>
       <DialogButton label="Change password" icon={KeyRound}>
-        <FormDialog
-          title={`Change the password of ${name}`}
-          submit="Change password"
-          onSubmit={async (fields) => change("setUserPassword", { name, password: enteredPassword(fields) })}
-        >
-          <PasswordFields />
-        </FormDialog>
+        <ChangePassword name={name} />
       </DialogButton>
       <DialogButton label="Choose shares" icon={FolderOpen}>
         <UserShares name={name} />
@@ -180,6 +198,12 @@ function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRo
           <p>
             {name} is signed out on every device, and loses access to all shares. The user's files are kept.
           </p>
+          {soleShares.length > 0 && (
+            <Notice tone="warning">
+              No other user can open {soleShares.join(", ")}. To keep using the files, give another user
+              access under Shares.
+            </Notice>
+          )}
           {home !== undefined && (
             <p>
               The home folder is kept too. To delete it, remove the share <b>{home}</b> under <b>Shares</b>,
@@ -198,6 +222,7 @@ export function PasswordFields(): VNode {
       <Field
         label="Password"
         name="password"
+        sends="new_user.password"
         type="password"
         autocomplete="new-password"
         hint="At least 8 characters."
@@ -210,6 +235,6 @@ export function PasswordFields(): VNode {
 /** Throws USAGE. */
 export function enteredPassword(fields: Fields): string {
   if (fields.raw("password") !== fields.raw("repeated"))
-    throw new Refusal("USAGE", "the two passwords differ");
+    throw Refusal.at("repeated", "the two passwords differ");
   return fields.raw("password");
 }

@@ -134,6 +134,7 @@ export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings
   throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
     hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
     data: { name: existing.name },
+    field: "name",
   });
 }
 

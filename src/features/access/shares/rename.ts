@@ -69,6 +69,7 @@ function refuseTakenName({ document }: ReadsDocument, share: Share, name: string
     throw new MicrocephError("NAME_TAKEN", `the share ${other.name} already exists`, {
       hint: "Choose another name, or rename that share first.",
       data: { name: other.name },
+      field: "new_name",
     });
   }
   if (!share.nfs) return;

@@ -18,7 +18,7 @@ const notApplied = defineCondition<{ name: string; error: string }>({
   severity: "warning",
   problem: ({ name, error }) =>
     say`the SMB gateway on ${name} has not applied the current shares and users, and keeps retrying: ${error}`,
-  advice: say`correct the cause. If a user's password cannot be read, set it again${withCommand("setPassword", { name: "NAME" })}`,
+  advice: say`correct the cause. If a user's password cannot be read, set it again${withCommand("setSomePassword")}`,
 });
 
 const readOnly = defineCondition<MemberRef>({

@@ -31,7 +31,7 @@ export async function prepareUser(
   const call = { deadlineMs: callTimeoutMs, signal };
   const hash = ntHash(password);
   if (hasAccount(cluster, name) && (await ceph.secret(passwordKey(name), call)) === hash) return;
-  refuseExistingUser(cluster, name);
+  refuseExistingUser(cluster, name, "new_user.name");
   uidFor(name, accountsOf(cluster.document.view().services));
   const pending = await ceph.secret(pendingPasswordKey(name), call);
   if (pending !== undefined && pending !== hash) {
@@ -58,7 +58,7 @@ export async function addPendingUser(
   const call = { deadlineMs: callTimeoutMs, signal };
   const hash = await ceph.secret(pendingPasswordKey(name), call);
   if (hash !== undefined) {
-    refuseExistingUser(cluster, name);
+    refuseExistingUser(cluster, name, "new_user.name");
     await ceph.setSecret(passwordKey(name), hash, call);
     await ceph.removeSecret(pendingPasswordKey(name), call);
   } else if ((await ceph.secret(passwordKey(name), call)) === undefined) {

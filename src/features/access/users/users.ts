@@ -9,6 +9,7 @@ import {
   sharesOf,
   sharesWithout,
 } from "#features/storage/share-volumes/stored-shares.ts";
+import { mayRun, say } from "#health/text.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import {
   type Account,
@@ -137,10 +138,11 @@ export async function changeOwnPassword(
 }
 
 /** Throws NAME_TAKEN. */
-export function refuseExistingUser(cluster: ReadsDocument, name: string): void {
+export function refuseExistingUser(cluster: ReadsDocument, name: string, field = "name"): void {
   if (!hasAccount(cluster, name)) return;
   throw new MicrocephError("NAME_TAKEN", `the user ${name} already exists`, {
-    hint: `To change the password, run \`microceph user set-password ${name}\`.`,
+    hint: say`choose another name. To give that user a new password, ${mayRun("setPassword", { name })}`,
+    field,
     data: { name },
   });
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say } from "#health/text.ts";
 import { nextVersion } from "#state/secret-store/merging.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
 import type { AccountRow, ChangedAccount } from "./contract.ts";
@@ -54,7 +55,8 @@ export async function addAccount(
   const { accounts } = replica.state;
   if (accounts.some((one) => one.name === name)) {
     throw new MicrocephError("NAME_TAKEN", `the account ${name} already exists`, {
-      hint: `To give it a new password, run \`microceph account set-password ${name}\`.`,
+      hint: say`choose another name. To give that account a new password, ${mayRun("resetAccount", { name })}`,
+      field: "name",
     });
   }
   if (accounts.length >= maxAccounts) {

@@ -116,7 +116,7 @@ export class SignIn {
     const now = this.#deps.sessions.now();
     const account = await this.#confirmOwner(session, password, address);
     if (secret !== null && stepOfCode(secret, code, now) === null) {
-      throw new MicrocephError("CREDENTIALS_REFUSED", wrongCodeText(now));
+      throw new MicrocephError("CREDENTIALS_REFUSED", wrongCodeText(now), { field: "code" });
     }
     const totpSecret = { value: secret, version: nextVersion(account.totpSecret, now) };
     const action = `turn two-step sign-in ${secret === null ? "off" : "on"}`;
@@ -145,6 +145,7 @@ export class SignIn {
 }
 
 function wrongCodeText(now: number): string {
-  const time = new Date(now).toISOString().slice(11, 16);
+  // The page converts a time to the browser's zone only if the time has a date.
+  const time = new Date(now).toISOString().slice(0, 16).replace("T", " ");
   return `the code is wrong; your phone's clock must agree with this node's clock, which shows ${time} UTC`;
 }

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { outlook } from "#api/contract/outlook.ts";
-import { flag, name, nodeReference, type Shape, unchangedFlag } from "#api/contract/shape.ts";
+import { flag, name, nodeReference, plainAdvice, type Shape, unchangedFlag } from "#api/contract/shape.ts";
 
 /** MicroCeph's words and defaults. */
 export const maintenanceRequest = z.strictObject({
@@ -21,6 +21,7 @@ export const maintenanceParams = z.strictObject({ node: nodeReference });
 const maintenanceStep = z.object({
   name: z.string(),
   error: z.string().describe("why the step failed; empty if the step succeeded or was not run"),
+  advice: plainAdvice.optional().describe("why the step was refused and what to do, in the web page's words"),
 });
 export type MaintenanceStep = Shape<typeof maintenanceStep>;
 

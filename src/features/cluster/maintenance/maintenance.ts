@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Outlook } from "#api/contract/outlook.ts";
 import type { Shape } from "#api/contract/shape.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf, type OwnAdvice } from "#errors/microceph-error.ts";
 import { openPermits } from "#features/cluster/permits/entries.ts";
 import { checkStop } from "#features/cluster/permits/facts.ts";
 import { type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
@@ -24,6 +24,7 @@ import {
 } from "./contract.ts";
 import { handOverCephDaemons, handOverGateways } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
+import { adviceFor } from "./obstacle-advice.ts";
 import { maintenanceWarnings } from "./outage-warnings.ts";
 import { markMaintained, storeMaintenance } from "./planned-outage.ts";
 
@@ -86,6 +87,7 @@ export const maintenanceJob = defineJob({
     for (const [index, { name, check, isOptional = check, run }] of steps.entries()) {
       tools.report(Math.floor((100 * index) / steps.length), request.dry_run ? `dry run: ${name}` : name);
       let error = "";
+      let advice: OwnAdvice["advice"];
       // Checks change nothing: a dry run is refused as the command would be.
       if (check || !request.dry_run) {
         try {
@@ -93,9 +95,10 @@ export const maintenanceJob = defineJob({
         } catch (failure) {
           if (tools.signal.aborted) throw failure;
           error = messageOf(failure);
+          if (isMicrocephError(failure)) advice = failure.ownAdvice.advice;
         }
       }
-      outcomes.push({ name, error });
+      outcomes.push({ name, error, ...(advice && { advice }) });
       refused ||= error !== "" && !(isOptional && request.force);
       if (refused && !request.dry_run) break;
     }
@@ -112,12 +115,6 @@ export const maintenanceJob = defineJob({
     };
   },
 });
-
-/** Throws STOP_REFUSED if there is an obstacle, or one of the given kind. */
-function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"], note = ""): void {
-  const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
-  if (found.length > 0) throw new MicrocephError("STOP_REFUSED", textOf(found) + note);
-}
 
 /** The steps into and out of one member's maintenance. */
 function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd }: MemberWork) {
@@ -139,6 +136,16 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
   atEnd(async () => (isMaintained(cluster, handle) ? undefined : permit.release(signal)));
   const judgeNow = (isFinal = false): Promise<Verdict> =>
     checkStop(cluster, { scope, holder, isFinal }, call);
+
+  /** Throws STOP_REFUSED if there is an obstacle, or one of the given kind. */
+  function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"], note = ""): void {
+    const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
+    if (found.length === 0) return;
+    const maintained = namedMembers(cluster).filter((one) => isMaintained(cluster, one.handle));
+    throw new MicrocephError("STOP_REFUSED", textOf(found) + note, {
+      hint: adviceFor(name, found, maintained),
+    });
+  }
 
   function entering({ set_noout, stop_osds, force, ignore_check }: MaintenanceRequest): Step[] {
     const isForced = force || ignore_check;

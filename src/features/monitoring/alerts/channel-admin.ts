@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { run, say, withCommand } from "#health/text.ts";
+import { recommend, run, say, withCommand } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
 import {
@@ -156,10 +156,10 @@ export class ChannelAdmin {
     if (channel === undefined || isDeepStrictEqual(this.#deps.destinations.get(channel.id), destination)) {
       return channel;
     }
-    throw new MicrocephError(
-      "NAME_TAKEN",
-      `the alert channel ${name} exists already; to change it, first run: microceph alert remove ${name}`,
-    );
+    throw new MicrocephError("NAME_TAKEN", `the alert channel ${name} exists already`, {
+      hint: say`choose another name, or remove that channel first${recommend("removeAlert", { name })}`,
+      field: "name",
+    });
   }
 
   #create(name: string, destination: Destination): Channel {

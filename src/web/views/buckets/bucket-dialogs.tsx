@@ -22,7 +22,7 @@ export function NewBucket(): VNode {
       submit="Create bucket"
       onSubmit={async (fields, report) => {
         const [name, owner] = [fields.text("name"), fields.text("owner")];
-        if (!bucketName.pattern.test(name)) throw new Refusal("USAGE", bucketName.rule);
+        if (!bucketName.pattern.test(name)) throw Refusal.at("name", bucketName.rule);
         report(`Creating ${name}`);
         const outcome = await change("createS3Bucket", { name, owner, set_up: true }, { report });
         return { ...outcome, next: <Keys owner={owner} bucket={name} /> };

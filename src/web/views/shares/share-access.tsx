@@ -4,7 +4,7 @@ import { type Outcome, unchanged } from "#api/contract/outcome.ts";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import { offers } from "#features/access/shares/share-text.ts";
 import type { UserRow } from "#features/access/users/contract.ts";
-import { isGroup, type Lists } from "#features/storage/share-volumes/rights.ts";
+import { accessOf, isGroup, type Lists } from "#features/storage/share-volumes/rights.ts";
 import { formatFor } from "#version/formats.ts";
 import { call } from "../../api.ts";
 import { change } from "../../change.ts";
@@ -13,6 +13,7 @@ import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Choice, type Fields, Select } from "../../kit/form.tsx";
 import { FormDialog } from "../../kit/form-dialog.tsx";
+import { Notice } from "../../kit/layout.tsx";
 import { useSearch } from "../../kit/search.tsx";
 import {
   accessChange,
@@ -107,6 +108,9 @@ export function useShareAccess(
             />
           ))}
       </div>
+      {share !== undefined && !lists.allUsers && users.every((user) => accessOf(lists, user) === null) && (
+        <Notice tone="warning">With these choices, no user can open this share.</Notice>
+      )}
       {isReadOnly && <small>{readOnlyText}</small>}
     </>
   );
@@ -162,7 +166,11 @@ export function UserShares({ name }: { readonly name: string }): VNode {
                   key={share.name}
                   label={share.name}
                   name={`access:${share.name}`}
-                  hint={share.writer === "nfs" && readOnlyText}
+                  hint={
+                    entries.has(share.name) && users.every((one) => accessOf(chosenFor(share), one) === null)
+                      ? "With this choice, no user can open this share."
+                      : share.writer === "nfs" && readOnlyText
+                  }
                   {...userChoice(chosenFor(share), user)}
                   onChange={(entry) => setEntries(new Map(entries).set(share.name, entry as Entry))}
                 />

@@ -115,6 +115,7 @@ export function RenameShare({ share }: { readonly share: ShareRow }): VNode {
       <Field
         label="New name"
         name="newName"
+        sends="new_name"
         value={newName}
         onInput={setNewName}
         hint="The files, snapshots and backups stay with the share. Computers must connect to the new name."

@@ -67,7 +67,14 @@ export function ShareDialog({ share }: Props): VNode {
       ? change("setShare", changeRequest(share, form), { typed, report })
       : change("createShare", create, { typed, report });
     const outcome = await saving.catch((error: unknown) => {
-      if (Refusal.of(error).data.exposed_to !== "user") throw error;
+      const { exposed_to: exposedTo } = Refusal.of(error).data;
+      if (exposedTo === "client") {
+        throw Refusal.at(
+          "nfsClients",
+          `the files of an earlier share named ${create.name} still exist. Enter the computers that may open these files, instead of *`,
+        );
+      }
+      if (exposedTo !== "user") throw error;
       access.clear();
       throw new Refusal(
         "USAGE",
@@ -118,6 +125,7 @@ export function ShareDialog({ share }: Props): VNode {
         <Field
           label="Computers that may use NFS"
           name="nfsClients"
+          sends="nfs_clients"
           value={nfsClients}
           onInput={setNfsClients}
           hint="Addresses or networks such as 192.0.2.7, or * for all computers. These computers need no password."
@@ -151,6 +159,7 @@ export function ShareDialog({ share }: Props): VNode {
           <Field
             label="Computers that may use SMB"
             name="smbClients"
+            sends="smb_clients"
             optional
             value={smbClients}
             onInput={setSmbClients}
@@ -200,6 +209,7 @@ function FirstUser(): VNode {
       <Field
         label="User name"
         name="user"
+        sends="new_user.name"
         hint="The first person who signs in to shares. You can add more people later."
       />
       <PasswordFields />

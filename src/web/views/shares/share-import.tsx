@@ -165,7 +165,7 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
         </>
       ) : (
         <>
-          <Field label="Address" name="address" hint={addressHints[kind]} />
+          <Field label="Address" name="address" sends="from" hint={addressHints[kind]} />
           <div class="field-pairs">
             <Field label="User on the server" name="user" optional={kind === "smb"} />
             <Field label="Password" name="password" type="password" optional={kind === "smb"} />

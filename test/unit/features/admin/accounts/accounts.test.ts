@@ -16,6 +16,7 @@ import { hashPassword } from "#features/admin/accounts/password-hash.ts";
 import { digestOf, stateLimits } from "#features/admin/accounts/state.ts";
 import { stepOfCode } from "#features/admin/accounts/totp.ts";
 import { startGraceMs } from "#state/secret-store/replica.ts";
+import { withLocalTimes } from "#web/model/time-zone.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -202,7 +203,9 @@ it("requires a code after two-step sign-in is turned on, and accepts each code o
   );
   await sessionOn(n2, await n1.signIn.setTwoStep(session, { password, secret, code: code() }, home));
   await expect(signIn(n2)).rejects.toMatchObject({ code: "CODE_NEEDED" });
-  await expect(signIn(n2, { code: code(2) })).rejects.toThrow("the code is wrong");
+  const wrongCode = await signIn(n2, { code: code(2) }).catch(messageOf);
+  expect(wrongCode).toContain("the code is wrong");
+  expect(withLocalTimes(wrongCode)).not.toContain("UTC");
   await signIn(n2, { code: code(-1) });
   await expect(signIn(n1, { code: code(-1) })).rejects.toThrow("already used");
 });
