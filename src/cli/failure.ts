@@ -14,9 +14,10 @@ export function reportFailure(
   const error = isMicrocephError(thrown)
     ? thrown
     : new MicrocephError("INTERNAL", messageOf(thrown), { cause: thrown });
+  const [headline, ...output] = messageLines(error);
   const paint = paintFor(io.stderr.isTTY, io.env);
-  io.stderr.write(`${paint("red", "Error:")} ${printable(error.message)} [${error.code}]\n`);
-  for (const line of [...candidateLines(error), ...shownLogLines(logDetailsOf(error.data))])
+  io.stderr.write(`${paint("red", "Error:")} ${printable(headline)} [${error.code}]\n`);
+  for (const line of [...output, ...candidateLines(error), ...shownLogLines(logDetailsOf(error.data))])
     io.stderr.write(`  ${printable(line)}\n`);
   io.stderr.write(`${paint("dim", "Hint:")} ${printable(remedyOf(error, options.command))}\n`);
   if (options.debug) {
@@ -26,6 +27,12 @@ export function reportFailure(
     if (stack) io.stderr.write(`${stack.split("\n").map(printable).join("\n")}\n`);
   }
   return error.exitCode;
+}
+
+/** The headline, followed by the lines of a program's output that the message ends with. */
+function messageLines({ message, data: { quoted } }: MicrocephError): [string, ...string[]] {
+  if (typeof quoted !== "string" || !message.endsWith(`: ${quoted}`)) return [message];
+  return [message.slice(0, -quoted.length - 2), ...quoted.split("\n").map((line) => `Output: ${line}`)];
 }
 
 function remedyOf(error: MicrocephError, command: string): string {

@@ -253,7 +253,11 @@ export class Jobs {
       const all = isMicrocephError(error) ? error.data : {};
       const details = ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code)
         ? all
-        : { ...logDetailsOf(all), ...(typeof all.field === "string" && { field: all.field }) };
+        : {
+            ...logDetailsOf(all),
+            ...(typeof all.field === "string" && { field: all.field }),
+            ...(typeof all.quoted === "string" && { quoted: all.quoted }),
+          };
       const data = Object.keys(details).length > 0 && { data: details };
       this.#deps.log.warn(
         { job: job.id, kind: job.kind, step: current.step, error: messageOf(error) },

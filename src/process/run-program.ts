@@ -42,10 +42,12 @@ export interface RunResult {
 
 const outputLimit = 16 * 1024 * 1024;
 const keptErrorLines = 40;
+const longestQuote = 4000;
 
 /**
  * Run a program to its end with an argument array, a deadline and an output cap.
- * Throws MISSING_PROGRAM, DEADLINE_EXCEEDED, CANCELLED or PROGRAM_FAILED (data: program, exitCode, stderr).
+ * Throws MISSING_PROGRAM, DEADLINE_EXCEEDED, CANCELLED or PROGRAM_FAILED (data: program, exitCode, stderr, and
+ * `quoted`, which is the output in the message).
  */
 export async function runProgram(
   started: Program,
@@ -153,6 +155,12 @@ function failure(
   why = stderr.split("\n").slice(-6).join("\n"),
 ): MicrocephError {
   return new MicrocephError("PROGRAM_FAILED", `${program} ${ending}${why ? `: ${why}` : ""}`, {
-    data: { program, exitCode: exitCode ?? null, ...(signal && { signal }), stderr: stderr.slice(-4000) },
+    data: {
+      program,
+      exitCode: exitCode ?? null,
+      ...(signal && { signal }),
+      stderr: stderr.slice(-4000),
+      ...(why && why.length <= longestQuote && { quoted: why }),
+    },
   });
 }

@@ -29,7 +29,7 @@ export const job = z
           .record(z.string(), z.unknown())
           .optional()
           .describe(
-            "the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED; for other errors, the request's wrong `field`, `logLines`, and the `unit` whose log has the cause",
+            "the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED; for other errors, the request's wrong `field`, the output that is `quoted` in the message, `logLines`, and the `unit` whose log has the cause",
           ),
       })
       .nullable(),

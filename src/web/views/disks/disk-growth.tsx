@@ -1,10 +1,10 @@
 import type { VNode } from "preact";
 import type { Capacity } from "#features/storage/capacity/contract.ts";
-import { call } from "../../api.ts";
+import { call, Refusal } from "../../api.ts";
 import { change } from "../../change.ts";
 import { useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
-import { Shown } from "../../kit/feedback.tsx";
+import { Refused, Shown } from "../../kit/feedback.tsx";
 import { FormDialog } from "../../kit/form-dialog.tsx";
 import { Facts, Notice } from "../../kit/layout.tsx";
 import { size } from "../../model/words.ts";
@@ -45,7 +45,7 @@ function GrowDisks({ osds }: { readonly osds: number[] }): VNode {
       <Shown answer={plan}>
         {({ gains, outlook, warnings, refused }) => {
           const gain = Math.max(0, ...gains.map(({ bytes }) => bytes));
-          const objections = [refused?.message ?? [], outlook.losses ?? [], warnings].flat();
+          const objections = [outlook.losses ?? [], warnings].flat();
           return (
             <>
               <Facts
@@ -54,6 +54,7 @@ function GrowDisks({ osds }: { readonly osds: number[] }): VNode {
                   ["Data to move", size(outlook.moved_bytes)],
                 ]}
               />
+              {refused && <Refused refusal={Refusal.reported(refused)} label="Not possible" />}
               {objections.map((text) => (
                 <Notice key={text} tone="warning">
                   {text}

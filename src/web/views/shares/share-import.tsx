@@ -118,7 +118,7 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
   const makePlan = async (fields: Fields, report: Report): Promise<Ending> => {
     const [address, user] = [fields.text("address"), fields.text("user")];
     if (disk === undefined && !isServer(address) && kind === "ssh")
-      throw new Refusal("USAGE", "write the address as SERVER:/DIRECTORY");
+      throw Refusal.at("address", "write the address as SERVER:/DIRECTORY");
     const request = {
       name,
       from: disk?.path ?? (isServer(address) ? address : `\\\\${address}`),

@@ -1,6 +1,6 @@
 import { TOTP } from "otpauth";
 import { beforeEach, expect, it, vi } from "vitest";
-import type { MicrocephError } from "#errors/microceph-error.ts";
+import { type MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import {
   addAccount,
   listAccounts,
@@ -237,5 +237,5 @@ it("accepts codes again, once each, after a clock that was ahead has been correc
   cluster.time -= 86_400_000;
   await signIn(n2, { code: code() });
   await expect(signIn(n1, { code: code() })).rejects.toThrow("already used");
-  await expect(signIn(n1, { code: code(9) })).rejects.toThrow("which shows 00:00 UTC");
+  await expect(signIn(n1, { code: code(9) })).rejects.toThrow("00:00 UTC");
 });

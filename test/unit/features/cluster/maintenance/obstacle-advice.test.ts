@@ -8,11 +8,7 @@ const n3 = { id: "n3", name: "n3" };
 
 async function adviceIn(scene: Scene): Promise<ReturnType<typeof pageAdvice> | undefined> {
   const call = { deadlineMs: 10_000, signal: new AbortController().signal };
-  const { obstacles } = await checkStop(
-    await judgedCluster(scene),
-    { scope: { kind: "host", peer: "n2" } },
-    call,
-  );
+  const { obstacles } = await checkStop(await judgedCluster(scene), { scope: { kind: "osd", osd: 1 } }, call);
   expect(obstacles).not.toEqual([]);
   const advice = adviceFor("n2", obstacles, [n3]);
   return advice && pageAdvice(advice);
