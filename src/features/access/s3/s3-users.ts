@@ -76,7 +76,6 @@ export class S3Users {
         `the part before $ names a tenant, and ${tenant} is not a valid tenant`,
         {
           hint: "Choose a name without $, or use only the letters a to z, digits and underscores before it.",
-          field: "name",
         },
       );
     }

@@ -120,6 +120,7 @@ function LocationFields({ kind }: { readonly kind: Kind }): VNode {
         <Field
           label="Folder"
           name="location"
+          sends="url"
           placeholder="/mnt/usb/backup"
           hint="The disk must be mounted below /mnt or /media."
         />
@@ -139,6 +140,7 @@ function LocationFields({ kind }: { readonly kind: Kind }): VNode {
       <Field
         label="Address of the bucket"
         name="location"
+        sends="url"
         type="url"
         placeholder="https://s3.example.org/my-backups"
       />
@@ -195,7 +197,14 @@ export function ChangePlan({ target }: { readonly target: BackupTarget }): VNode
         value={shiftedClock(plan.at, minutesAhead(target))}
         hint={`For example 02:00, in the time zone ${ownZone()}.`}
       />
-      <Field label="Speed limit in MiB/s" name="limit" inputMode="decimal" value={limitText} optional />
+      <Field
+        label="Speed limit in MiB/s"
+        name="limit"
+        sends="limit_bytes"
+        inputMode="decimal"
+        value={limitText}
+        optional
+      />
       {plan.layout !== "parts" && (
         <Check
           label="Read only the changes of virtual disks and buckets"
