@@ -40,6 +40,7 @@ async function totalsOf(
   if (commands === null) return null;
   const names = [...new Set(shares.map(({ fs }) => fs))];
   const call = { ...reading, deadlineMs: totalTimeoutMs };
+  // Any error: the shares are then read again, and that reading reports its own failure.
   return Promise.all(names.map((fs) => readSharesTotal(commands, fs, call))).then(
     (totals) => JSON.stringify([totals, shares.map(({ fs, path }) => [fs, path])]),
     () => null,
