@@ -225,6 +225,13 @@ describe("one mechanism for each job", () => {
 });
 
 describe("an error is not an empty answer", () => {
+  it("only one function calls the readdir of Ceph's Python binding, which hides errors", () => {
+    const found = globSync("**/*.py", { cwd: source }).flatMap((path) =>
+      [...readFileSync(join(source, path), "utf8").matchAll(/\.readdir\(/g)].map(() => path),
+    );
+    expect(found).toEqual(["python/microceph_tasks/shares/files.py"]);
+  });
+
   it("no new handler turns every error into a constant", () => {
     const list = readFileSync(join(source, "../scripts/lint/catch-alls-exempt.txt"), "utf8");
     const exempt = new Map(

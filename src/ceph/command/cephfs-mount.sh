@@ -131,6 +131,8 @@ while is_running "$client"; do
   sleep 0.05
 done
 wait "$client"
-# This exit code means that ceph-fuse was killed.
-[ $? -ne 137 ] || fail "Ceph did not confirm the last changes"
+ending=$?
+# This exit code means that the client was killed.
+[ "$ending" -ne 137 ] || fail "Ceph did not confirm the last changes"
+[ -z "$reader" ] || [ "$ending" -eq 0 ] || fail "the snapshot was not read completely: $(last_log_line)"
 exit "$status"

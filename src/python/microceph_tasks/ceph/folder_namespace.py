@@ -4,6 +4,7 @@ from typing import Any
 
 import cephfs
 
+from ..shares.files import entries_in
 from . import admin
 
 ATTRIBUTE = "ceph.dir.layout.pool_namespace"
@@ -16,20 +17,12 @@ def has_namespace(client: cephfs.LibCephFS, path: str, namespace: bytes) -> bool
         return False
 
 
-def is_empty(client: cephfs.LibCephFS, path: str) -> bool:
-    with client.opendir(path) as directory:
-        while (entry := client.readdir(directory)) is not None:
-            if entry.d_name not in (b".", b".."):
-                return False
-    return True
-
-
 @admin.with_mount()
 def set_namespace(client: cephfs.LibCephFS, request: dict[str, Any]) -> bool:
     """A layout applies only to new files, so a directory that has entries is left unchanged."""
     path, namespace = request["path"], request["namespace"].encode()
     if not has_namespace(client, path, namespace):
-        if not is_empty(client, path):
+        if any(entries_in(client, path.encode())):
             return False
         client.setxattr(path, ATTRIBUTE, namespace, 0)
     return True

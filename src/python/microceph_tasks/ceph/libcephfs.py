@@ -7,6 +7,7 @@ import json
 import os
 import struct
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 # Describes the private mount that the task runs in (see cephfs-mount.ts).
@@ -16,6 +17,9 @@ MOUNT = os.environ.get("MICROCEPH_CEPHFS_CLIENT")
 STATX = struct.Struct("=8x3IH2x3Q8xQ8q8x")
 STATX_ALL, AT_SYMLINK_NOFOLLOW = 0x1FFF, 0x100
 DIRENT_BYTES, DIRENT_NAME_OFFSET = 280, 19
+# libcephfs takes EPERM, by which a metadata server rejects a client, for the end of a directory. A lookup of this name
+# confirms the end: the client answers it by itself only after a complete listing, and otherwise asks the server.
+ABSENT_NAME = b".microceph-end-of-listing"
 
 
 class Status(NamedTuple):
@@ -88,3 +92,5 @@ class Session:
                     self.call("ll_put", inode)
         finally:
             self.call("closedir", directory)
+        with suppress(FileNotFoundError):
+            self.status(os.path.join(path, ABSENT_NAME))

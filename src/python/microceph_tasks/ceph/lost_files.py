@@ -12,7 +12,7 @@ from typing import Any
 import cephfs
 
 from ..runner import Request
-from ..shares.files import names_in
+from ..shares.files import entries_in, names_in
 from ..snapshots.names import DAMAGED_SUFFIX
 from . import admin
 
@@ -25,12 +25,12 @@ def walk(client: Any, inodes: Iterable[str], pending: list[bytes], *, descends: 
     wanted = {int(inode, 16) for inode in inodes}
     while pending and wanted:
         directory = pending.pop()
-        with suppress(cephfs.ObjectNotFound, cephfs.NotDirectory), client.opendir(directory) as entries:
-            while entry := client.readdir(entries):
+        with suppress(cephfs.ObjectNotFound, cephfs.NotDirectory):
+            for entry in entries_in(client, directory):
                 path = os.path.join(directory, entry.d_name)
                 if entry.d_ino in wanted:
                     yield f"{entry.d_ino:x}", path
-                elif descends and entry.is_dir() and entry.d_name not in (b".", b"..") and path != DELETED:
+                elif descends and entry.is_dir() and path != DELETED:
                     pending.append(path)
 
 

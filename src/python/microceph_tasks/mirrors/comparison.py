@@ -14,9 +14,10 @@ from typing import Any
 
 import cephfs
 
+from ..shares.files import names_in
 from .contents import Side, equal_bytes
 from .destination import Destination, is_directory, is_marked, snapshots_of, status_of
-from .directories import LONGEST_ATTRIBUTE, milliseconds, names_in
+from .directories import LONGEST_ATTRIBUTE, milliseconds
 
 RECORD = "user.microceph.mirror.comparison"
 # libcephfs reports whole seconds, and the clocks of two hosts differ a little.

@@ -17,8 +17,9 @@ from typing import Any
 
 import cephfs
 
+from ..shares.files import names_in
 from .contents import equal_bytes
-from .directories import milliseconds, names_in, own_snapshots
+from .directories import milliseconds, own_snapshots
 
 HOLD_PREFIX = b"microceph-local-changes-"
 STARTED_SNAPSHOT = "ceph.mirror.dirty_snap_id"
@@ -123,7 +124,7 @@ class Destination:
                 return path if not snapshot or not earlier or is_written(path, current, snapshot, earlier) else None
             if not is_new and milliseconds(self.client, path, "ceph.dir.rctime") < 1000 * since:
                 return None
-            for name in names_in(self.client, path):
+            for name in sorted(names_in(self.client, path)):
                 if found := search(path + b"/" + name, snapshot + b"/" + name if snapshot and earlier else None):
                     return found
             # The files of a directory that was moved here keep their old times.

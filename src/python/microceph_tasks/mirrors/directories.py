@@ -7,6 +7,7 @@ from typing import Any
 import cephfs
 
 from ..ceph import admin
+from ..shares.files import names_in
 
 LONGEST_ATTRIBUTE = 65536
 
@@ -21,15 +22,9 @@ def mounted(cluster: Any, name: str) -> Iterator[Any]:
         client.shutdown()
 
 
-def names_in(client: Any, path: bytes) -> list[bytes]:
-    with client.opendir(path) as directory:
-        names = [entry.d_name for entry in iter(lambda: client.readdir(directory), None)]
-    return sorted(set(names) - {b".", b".."})
-
-
 def own_snapshots(client: Any, path: bytes) -> list[bytes]:
     """A name with an underscore in front belongs to a parent directory, and cephfs-mirror skips it."""
-    return [name for name in names_in(client, path + b"/.snap") if not name.startswith(b"_")]
+    return sorted(name for name in names_in(client, path + b"/.snap") if not name.startswith(b"_"))
 
 
 def milliseconds(client: Any, path: bytes, attribute: str) -> int:

@@ -18,7 +18,7 @@ import cephfs
 
 from ..ceph import admin
 from ..runner import Refusal
-from .files import child, names_in, status_of
+from .files import child, entries_in, names_in, status_of
 from .usage import size_of, with_reading_mount
 
 SECONDS = 10
@@ -41,13 +41,12 @@ class Entry:
 def read_directory(client: Any, directory: bytes, end: float) -> tuple[list[Entry], bool]:
     """The entries that take space, and whether the time has sufficed for all."""
     found: list[Entry] = []
-    with client.opendir(directory) as entries:
-        while entry := client.readdir(entries):
-            if time.monotonic() > end:
-                return found, False
-            path = os.path.join(directory, entry.d_name)
-            if entry.d_name not in (b".", b"..") and (status := status_of(client, path)) and status.st_size:
-                found.append(Entry(status.st_size, path, stat.S_ISDIR(status.st_mode)))
+    for entry in entries_in(client, directory):
+        if time.monotonic() > end:
+            return found, False
+        path = os.path.join(directory, entry.d_name)
+        if (status := status_of(client, path)) and status.st_size:
+            found.append(Entry(status.st_size, path, stat.S_ISDIR(status.st_mode)))
     return found, True
 
 

@@ -2,37 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 import cephfs
 
 from ..ceph import admin
+from .files import names_in
 
 TRASH = b"/volumes/_deleting"
 
 
-def names_in(client: Any, path: bytes) -> Iterator[bytes]:
-    try:
-        directory = client.opendir(path)
-    except cephfs.ObjectNotFound:
-        return
-    try:
-        while entry := client.readdir(directory):
-            if entry.d_name not in (b".", b".."):
-                yield entry.d_name
-    finally:
-        client.closedir(directory)
+def names_if_present(client: Any, path: bytes) -> list[bytes]:
+    with suppress(cephfs.ObjectNotFound):
+        return names_in(client, path)
+    return []
 
 
 def has_entries(client: Any, path: bytes) -> bool:
-    return bool(list(names_in(client, path)))
+    return bool(names_if_present(client, path))
 
 
 def snapshots_with_entries(client: Any, path: bytes) -> list[bytes]:
     """A directory also lists the snapshots of its ancestors, as `_NAME_INODE`."""
     snapshots = path + b"/.snap"
-    return [name for name in list(names_in(client, snapshots)) if has_entries(client, snapshots + b"/" + name)]
+    return [name for name in names_if_present(client, snapshots) if has_entries(client, snapshots + b"/" + name)]
 
 
 @admin.with_mount(client_snapdir=".snap")

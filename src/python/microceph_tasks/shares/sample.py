@@ -24,6 +24,7 @@ import cephfs
 from ..ceph import admin
 from ..imports.receipts import receipt_of
 from ..snapshots.names import TEMPORARY_PREFIX
+from .files import entries_in
 from .previous_versions import snapshot_times
 
 BLOCK_BYTES = 4096
@@ -187,11 +188,11 @@ class Tree:
         return found
 
     def _entries(self, directory: bytes) -> Iterator[tuple[bytes, Any]]:
-        with unless_missing(), self._client.opendir(directory) as entries:
-            while entry := self._client.readdir(entries):
+        with unless_missing():
+            for entry in entries_in(self._client, directory):
                 name, path = entry.d_name, os.path.join(directory, entry.d_name)
                 is_ignored = name.startswith(TEMPORARY_PREFIX.encode()) or name.endswith(TIME_MACHINE_SUFFIXES)
-                if name not in (b".", b"..") and path != self._bin and not is_ignored:
+                if path != self._bin and not is_ignored:
                     yield path, entry
 
     def _statistic(self, directory: bytes, name: str) -> float:

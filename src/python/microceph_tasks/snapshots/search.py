@@ -20,7 +20,7 @@ from ..backup.stored import Node, listed_name, nodes
 from ..backup.streams import report
 from ..ceph import admin
 from ..runner import Request
-from ..shares.files import child, status_of
+from ..shares.files import child, entries_in, status_of
 from ..shares.previous_versions import snapshot_times
 from ..timestamps import seconds_of
 from .names import FORK_PREFIX, FROM_PRIVATE, TEMPORARY_PREFIX
@@ -137,10 +137,10 @@ def walk(client: Any, request: Request, path: bytes, copies: list[Copy]) -> Iter
     children: dict[bytes, list[Copy]] = {}
     for copy in copies:
         # A snapshot can expire, and a client can move a directory out of the bin.
-        with suppress(cephfs.ObjectNotFound), client.opendir(copy.directory) as entries:
-            while entry := client.readdir(entries):
+        with suppress(cephfs.ObjectNotFound):
+            for entry in entries_in(client, copy.directory):
                 name = entry.d_name
-                if name in (b".", b"..") or name.startswith(TEMPORARY_PREFIX.encode()):
+                if name.startswith(TEMPORARY_PREFIX.encode()):
                     continue
                 yield copy, name, os.path.join(path, name)
                 if entry.is_dir():

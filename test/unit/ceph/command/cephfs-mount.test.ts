@@ -15,11 +15,11 @@ describe.skipIf(!canMount).each([
 ])("a private mount of a directory through %s", (_client, client) => {
   let base: string;
 
-  function list(directory: string): { status: number | null; stdout: string; stderr: string } {
+  function list(directory: string, env = {}): { status: number | null; stdout: string; stderr: string } {
     const args = [script, join(base, "mount"), "conf", "user", "fs", "/share", directory, "ls"];
     return spawnSync("unshare", ["--mount", "--propagation", "private", "sh", ...args], {
       encoding: "utf8",
-      env: { PATH: `${base}/bin:${process.env.PATH}`, MICROCEPH_MOUNT_KEY: "key", ...client },
+      env: { PATH: `${base}/bin:${process.env.PATH}`, MICROCEPH_MOUNT_KEY: "key", ...client, ...env },
     });
   }
 
@@ -43,6 +43,15 @@ describe.skipIf(!canMount).each([
   it("runs the program in the directory", () => {
     expect(list(".snap/a b/live/.")).toMatchObject({ status: 0, stdout: "own\n" });
     expect(list("missing").stderr).toContain("does not exist");
+  });
+
+  it.skipIf("MICROCEPH_KERNEL_MOUNT" in client).each([
+    [0, 0],
+    [1, 125],
+  ])("turns the exit code %i of the snapshot's reader into %i", (code, status) => {
+    const reader = join(base, "reader.sh");
+    writeFileSync(reader, `ceph-fuse; exit ${code}`);
+    expect(list(".snap/a b/live", { MICROCEPH_SNAPSHOT_READER: reader })).toMatchObject({ status });
   });
 
   it.each(["last", "first/live", "inside"])("refuses the symbolic link in %s", (directory) => {
