@@ -44,9 +44,10 @@ export const giveUpJob = defineJob({
 
 export async function readPlan({ cluster, ceph, signal, report }: CephWork): Promise<Plan> {
   const call = { deadlineMs: callMs, signal };
-  const { objects: unfound, obstacle } = await readUnfound(ceph, call);
+  const { objects: unfound, osds, obstacle } = await readUnfound(ceph, call);
+  // A group that is peering may list nothing, although it has reported unfound objects.
+  if (obstacle !== null && osds.length > 0) throw refusal(obstacle);
   if (unfound.length === 0) throw refusal("no data is missing");
-  if (obstacle !== null) throw refusal(obstacle);
   const { objects } = await selectContents(ceph, unfound, call);
   if (objects.length === 0) throw refusal("a directory, a journal or an index is affected");
   report(10, "finding the affected files, images and S3 objects");

@@ -17,7 +17,8 @@ const groupsSchema = z.object({
 const objectId = z.object({ oid: z.string(), snapid: z.number(), pool: z.int(), namespace: z.string() });
 const listSchema = z.object({
   objects: z.array(z.object({ oid: objectId.loose(), need: z.string() })),
-  might_have_unfound: z.array(z.object({ status: z.string() })),
+  /** Absent while the placement group is not active. */
+  might_have_unfound: z.array(z.object({ status: z.string() })).optional(),
   more: z.boolean(),
 });
 
@@ -62,7 +63,7 @@ export async function readUnfound(ceph: Ceph, call: CallOptions, only?: string):
       const listed = await query(ceph, ["tell", group, "list_unfound", ...offset], listSchema, call);
       objects.push(...listed.objects.map(({ oid, need }) => ({ ...objectId.parse(oid), need, group })));
       // An OSD that has nothing of the group remains `not queried`. Ceph itself refuses while it has skipped any other.
-      if (listed.might_have_unfound.some(({ status }) => status === "querying"))
+      if (listed.might_have_unfound?.some(({ status }) => status === "querying") ?? true)
         obstacle = "Ceph has not asked all OSDs for the data yet";
       offset = listed.more ? listed.objects.slice(-1).map(({ oid }) => JSON.stringify(oid)) : [];
     } while (offset.length > 0);

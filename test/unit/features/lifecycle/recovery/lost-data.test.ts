@@ -93,7 +93,7 @@ function cluster(lost = [object], meanwhile: object = {}, readers = [disk]) {
     const rest = all.slice(argument === undefined ? 0 : JSON.parse(argument).hash + 1);
     return {
       objects: rest.slice(0, 256),
-      might_have_unfound: [{ status: state.status }],
+      ...(state.status !== "peering" && { might_have_unfound: [{ status: state.status }] }),
       more: rest.length > 256,
     };
   };
@@ -238,4 +238,12 @@ it("counts a backup as incomplete while a loss is open, and discards one that wa
   expect(withLosses({}, { source: loss.source, sourceId: "2b" }, [], [open])).toEqual({});
   for (const before of [[], [{ ...open, at: 0 }]])
     expect(() => withLosses({}, renamed, before, closed)).toThrow(/given up during the backup/);
+});
+
+it("gives nothing up while a group is peering, and says why", async () => {
+  const { state, marked, list, giveUp } = cluster();
+  state.status = "peering";
+  await expect(list()).rejects.toThrow("has not asked all OSDs");
+  await expect(giveUp()).rejects.toThrow("has not asked all OSDs");
+  expect(marked).toEqual([]);
 });
