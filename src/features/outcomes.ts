@@ -17,7 +17,7 @@ import { shortBuild } from "#version/build-text.ts";
 import { connectionsText } from "./access/users/connections-text.ts";
 import type { PageChange } from "./admin/page-server/page-calls.ts";
 import type { Endpoints } from "./routes.ts";
-import { purgedSentences, waitsForCopiesText } from "./storage/snapshots/purge-text.ts";
+import { delaySentences, purgedSentences } from "./storage/snapshots/purge-text.ts";
 
 /** The result of the job that a route starts, or else the route's reply. */
 export type ChangeResult<Name extends PageChange> = Name extends "cancelJob"
@@ -326,7 +326,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
 
   createSnapshot: { says: (_, { target }) => `Took a snapshot of ${target}.` },
   removeSnapshot: {
-    says: ({ waits_for_copies: waits }) => `Deleted the snapshot.${waits ? ` ${waitsForCopiesText}` : ""}`,
+    says: (result) => ["Deleted the snapshot.", ...delaySentences(result)].join(" "),
   },
   releaseHolds: {
     says: (_, { removed }) =>

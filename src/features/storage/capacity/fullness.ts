@@ -19,7 +19,7 @@ import { shellWord } from "#ids/shell-word.ts";
 import type { DeletedObjects } from "./deleted-objects.ts";
 import { type EnlargedDisk, expansionAdvice } from "./enlarged-disks.ts";
 import type { Reading } from "./reading.ts";
-import { estimateSnapshotBytes } from "./snapshot-space.ts";
+import { delayedPercent, estimateSnapshotBytes } from "./snapshot-space.ts";
 import type { SpaceView } from "./space.ts";
 import { heldSnapshotsText, listed, percent, poolList } from "./words.ts";
 
@@ -179,9 +179,14 @@ function snapshotAdvice(
   if (holding.length === 0) return say``;
   const bytes = holding.reduce((sum, pool) => sum + bytesOf(pool), 0);
   const held = `. Snapshots hold about ${formatBytes(bytes)} of deleted or overwritten data`;
-  return holding.every(({ degraded }) => degraded > 0)
-    ? say`${held}, but {Ceph|the cluster} cannot free that space until the missing copies of the data are back`
-    : say`${held}, and also hold the files that you delete now. To free that space, ${mayRun("purgeSnapshots")}, which first lists what would be lost`;
+  if (holding.every(({ degraded }) => degraded > 0))
+    return say`${held}, but {Ceph|the cluster} cannot free that space until the missing copies of the data are back`;
+  const delayed = delayedPercent(holding.flatMap((pool) => view.factsOf(pool)?.groups ?? []));
+  if (delayed === 100)
+    return say`${held}, but {Ceph|the cluster} cannot free that space until it has finished moving data`;
+  const delay =
+    delayed === 0 ? "" : `. About ${delayed} % of that space returns only after the data has finished moving`;
+  return say`${held}, and also hold the files that you delete now. To free that space, ${mayRun("purgeSnapshots")}, which first lists what would be lost${delay}`;
 }
 
 /** The pool that occupies the most space on an OSD. */

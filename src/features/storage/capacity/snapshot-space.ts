@@ -39,3 +39,14 @@ export function estimateSnapshotBytes(
 ): number | null {
   return storedBytes === null || fraction === undefined ? null : Math.round(storedBytes * fraction);
 }
+
+/** Ceph frees the data of removed snapshots only in a clean placement group. A group that is being moved is not clean. */
+export function isUnclean(groupState: string): boolean {
+  return !groupState.split("+").includes("clean");
+}
+
+/** The percentage of removed snapshots' space that Ceph cannot free yet. It is 0 only if all groups are clean. */
+export function delayedPercent(groups: readonly { readonly state: string }[]): number {
+  const unclean = groups.filter(({ state }) => isUnclean(state));
+  return Math.ceil((100 * unclean.length) / Math.max(1, groups.length));
+}

@@ -92,7 +92,7 @@ export const commands: CliCommand[] = [
     .option("--force", "also remove a snapshot that an interrupted backup has left behind")
     .run(({ client, print }, target, name, { yesIReallyMeanIt: confirmed, force }) =>
       print(client.removeSnapshot({ target, name, confirmed, force }), (removed) =>
-        line(`Removed the snapshot ${removed.name}. ${freedText(removed.waits_for_copies)}`),
+        line(`Removed the snapshot ${removed.name}. ${freedText(removed)}`),
       ),
     ),
 

@@ -28,10 +28,23 @@ const policyRow = z.object({
 });
 export type PolicyRow = Shape<typeof policyRow>;
 
+const waitsForCopies = z
+  .boolean()
+  .describe("true if Ceph frees the space only after missing copies of the data are back");
+const spaceDelay = z.object({
+  waits_for_copies: waitsForCopies.optional(),
+  moving_percent: z
+    .int()
+    .optional()
+    .describe("roughly how much of the space Ceph frees only after it has finished moving data"),
+});
+export type SpaceDelay = Shape<typeof spaceDelay>;
+
 const snapshotList = z.object({
   target: z.string(),
   policy: policyRow.nullable(),
   snapshots: z.array(snapshotRow).describe("newest first"),
+  ...spaceDelay.shape,
 });
 export type SnapshotList = Shape<typeof snapshotList>;
 
@@ -101,10 +114,6 @@ const restored = z.object({
 });
 export type Restored = Shape<typeof restored>;
 
-const waitsForCopies = z
-  .boolean()
-  .describe("true if Ceph frees the space only after missing copies of the data are back");
-
 const targetSnapshots = z.object({ target, snapshots: z.array(snapshotName) });
 export const purgePlan = z.object({
   removed: z.array(targetSnapshots).describe("the snapshots that are deleted"),
@@ -112,6 +121,7 @@ export const purgePlan = z.object({
     .array(targetSnapshots)
     .describe("the snapshots that are kept, because they are held, or a restore or a backup needs them"),
   held: z.array(target).optional().describe("the targets whose held snapshots are kept"),
+  ...spaceDelay.shape,
   waits_for_copies: waitsForCopies,
 });
 /** It is also the result of the job that purges. */
@@ -145,7 +155,7 @@ export const snapshotEndpoints = {
       confirmed: flag("agree to lose the data that exists only in this snapshot"),
       force: flag("also remove a snapshot that belongs to a backup"),
     }),
-    reply: z.object({ name: z.string(), waits_for_copies: waitsForCopies.optional() }),
+    reply: z.object({ name: z.string(), ...spaceDelay.shape }),
   },
   releaseHolds: {
     summary: "Let the snapshots and backups expire that were held after many of a share's files had changed",

@@ -29,7 +29,7 @@ import {
 } from "./scheduling/stored-policies.ts";
 import { recordOf } from "./share-targets.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
-import { waitsForCopies } from "./source-pools.ts";
+import { spaceDelayOf } from "./source-pools.ts";
 import { type Target, targetText } from "./target.ts";
 
 function targetIn({ document }: ReadsDocument, text: string): Target {
@@ -82,7 +82,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     ];
   },
   handlers: {
-    snapshots: ({ target }, { cluster, signal }) => listSnapshots(cluster, targetIn(cluster, target), signal),
+    snapshots: ({ target }, { ceph, cluster, signal }) => listSnapshots(cluster, ceph, targetIn(cluster, target), signal),
     snapshotFiles: ({ target, ...item }, { cluster, signal }) =>
       listFiles(cluster, targetIn(cluster, target), item, signal),
     createSnapshot: ({ target, name }, { cluster, signal }) =>
@@ -90,8 +90,8 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     removeSnapshot: async ({ target, ...removal }, { ceph, cluster, signal }) => {
       const source = await removeSnapshot(cluster, targetIn(cluster, target), removal, signal);
       // The snapshot is removed, so a failed check must not fail the request.
-      const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
-      return { name: removal.name, ...(waits && { waits_for_copies: true }) };
+      const delay = await spaceDelayOf(cluster, ceph, [source], signal).catch(() => ({ waits_for_copies: true }));
+      return { name: removal.name, ...delay };
     },
     releaseHolds: (request, { cluster }) => {
       const target = targetIn(cluster, request.target);

@@ -16,7 +16,7 @@ import { originOf } from "./names.ts";
 import { purgeWarnings, snapshotsByTarget } from "./purge-text.ts";
 import { findPolicy, policiesOf, targetNamed } from "./scheduling/stored-policies.ts";
 import { shareTarget, storedTarget } from "./share-targets.ts";
-import { dataPoolReader, fullPools, type KnowsPools, waitsForCopies } from "./source-pools.ts";
+import { dataPoolReader, fullPools, type KnowsPools, spaceDelayOf } from "./source-pools.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { type Target, targetText } from "./target.ts";
@@ -128,12 +128,12 @@ export async function planPurge(
       const snapshots = names.filter((name) => isSpared(cluster, target, name) === spared);
       return snapshots.length === 0 ? [] : { target: targetText(target), snapshots };
     });
-  const waits = await waitsForCopies(cluster, ceph, sources, signal);
   return {
     removed: select(false),
     spared: select(true),
     ...heldAmong(cluster, select(true)),
-    waits_for_copies: waits,
+    waits_for_copies: false,
+    ...(await spaceDelayOf(cluster, ceph, sources, signal)),
   };
 }
 

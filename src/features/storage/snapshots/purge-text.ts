@@ -1,14 +1,27 @@
 import { counted } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
-import type { PurgePlan } from "./contract.ts";
+import type { PurgePlan, SnapshotList, SpaceDelay } from "./contract.ts";
 
 // The terminal and the web page show the same sentences.
 
-export const waitsForCopiesText =
-  "Copies of the data are missing, so Ceph frees the space only after the offline node or disk is back or replaced.";
+/** Empty if Ceph frees the space of deleted snapshots at once. */
+export function delaySentences({ waits_for_copies: waits, moving_percent: percent }: SpaceDelay): string[] {
+  if (waits)
+    return [
+      "Copies of the data are missing, so Ceph frees the space only after the offline node or disk is back or replaced.",
+    ];
+  if (percent === undefined) return [];
+  const part = percent === 100 ? "the space" : `about ${percent} % of the space`;
+  return [`Data is moving between disks, so Ceph frees ${part} only after the move has finished.`];
+}
 
-export function freedText(waitsForCopies = false): string {
-  return waitsForCopies ? waitsForCopiesText : "Ceph frees the space in the background.";
+export function freedText(delay: SpaceDelay): string {
+  return delaySentences(delay)[0] ?? "Ceph frees the space in the background.";
+}
+
+/** Empty unless a policy removes snapshots whose space returns only later. */
+export function expirySentences(list: SnapshotList): string[] {
+  return list.policy === null ? [] : delaySentences(list).map((text) => `Old snapshots still expire. ${text}`);
 }
 
 /** One phrase for each target. It names the snapshots that no schedule took, because somebody chose to keep those. */
@@ -37,7 +50,7 @@ export function sparedSentences({ spared, held = [] }: PurgePlan): string[] {
 export function purgeWarnings(plan: PurgePlan): string[] {
   return [
     "If files were damaged or encrypted, the snapshots may hold their only good versions, so add a disk instead.",
-    ...(plan.waits_for_copies ? [waitsForCopiesText] : []),
+    ...delaySentences(plan),
     ...sparedSentences(plan),
   ];
 }
@@ -45,5 +58,5 @@ export function purgeWarnings(plan: PurgePlan): string[] {
 export function purgedSentences(result: PurgePlan): string[] {
   const deleted = snapshotsByTarget(result.removed).map((phrase) => `Deleted ${phrase}.`);
   if (deleted.length === 0) return ["No snapshot was deleted.", ...sparedSentences(result)];
-  return [...deleted, ...sparedSentences(result), freedText(result.waits_for_copies)];
+  return [...deleted, ...sparedSentences(result), freedText(result)];
 }

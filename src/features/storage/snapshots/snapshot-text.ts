@@ -4,6 +4,7 @@ import { bytes, line, moment } from "#cli/render/words.ts";
 import { counted } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { PolicyRow, Restored, SnapshotFiles, SnapshotList } from "./contract.ts";
+import { expirySentences } from "./purge-text.ts";
 
 function table(header: readonly string[], rows: readonly (readonly string[])[], paint: Paint): string {
   return alignedTable(
@@ -34,7 +35,8 @@ export function policyTable(policies: readonly PolicyRow[]): Table {
   };
 }
 
-export function snapshotsText({ target, policy, snapshots }: SnapshotList, paint: Paint): string {
+export function snapshotsText(listed: SnapshotList, paint: Paint): string {
+  const { target, policy, snapshots } = listed;
   const rows = snapshots.map(({ name, created_at: createdAt, origin, held }) => [
     name,
     moment(createdAt),
@@ -44,7 +46,7 @@ export function snapshotsText({ target, policy, snapshots }: SnapshotList, paint
     rows.length === 0
       ? line(`There are no snapshots of ${target}.`)
       : table(["NAME", "TAKEN (UTC)", "ORIGIN"], rows, paint);
-  if (policy !== null) return list + policyText(policy);
+  if (policy !== null) return list + policyText(policy) + expirySentences(listed).map(line).join("");
   return `${list}No snapshots are scheduled. To schedule them, run:\n  microceph snapshot policy set ${shellWord(target)}\n`;
 }
 

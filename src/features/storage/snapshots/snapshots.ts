@@ -1,4 +1,6 @@
 import { z } from "zod";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { type KnowsPools, spaceDelayOf } from "./source-pools.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import { updatePreviousVersions } from "#features/storage/share-volumes/previous-versions.ts";
@@ -18,8 +20,11 @@ import { clientTime, type ReachesSources, resolveSource, type SnapshotNode, type
 import { snapshotStore } from "./store.ts";
 import { type Target, targetText, targetTitle } from "./target.ts";
 
+const delayTimeoutMs = 2_000;
+
 export async function listSnapshots(
-  cluster: ReachesSources,
+  cluster: KnowsPools,
+  ceph: Pick<CephCommands, "placementGroups">,
   target: Target,
   signal: AbortSignal,
 ): Promise<SnapshotList> {
@@ -27,7 +32,11 @@ export async function listSnapshots(
   const stored = await snapshotStore(cluster.deps.cephNode, source).list(signal);
   const { services } = cluster.document.view();
   const held = heldSnapshots(services, target);
+  // The groups' states come from the manager, which must not delay the list.
+  const brief = AbortSignal.any([signal, AbortSignal.timeout(delayTimeoutMs)]);
   return {
+    // Any error: the list is needed most while Ceph is unwell, and promises no space.
+    ...(await spaceDelayOf(cluster, ceph, [source], brief).catch(() => ({}))),
     target: targetText(source.target),
     policy: policyRow(services, findPolicy(services, target)),
     snapshots: stored.toReversed().map(({ name, createdAt }) => ({

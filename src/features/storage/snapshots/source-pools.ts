@@ -1,8 +1,10 @@
 import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { delayedPercent, isUnclean } from "#features/storage/capacity/snapshot-space.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import type { SpaceDelay } from "./contract.ts";
 import { cephOf, describeImage, type ReachesSources, type Source } from "./sources.ts";
 
-/** What this member last heard from Ceph. It saves a request to Ceph while no pool is full and no copy is missing. */
+/** What this member last heard from Ceph. It saves a request to Ceph while no pool is full and all groups are clean. */
 export interface KnowsPools extends ReachesSources {
   readonly cephView: {
     readonly maps: { readonly pools: readonly Pool[] };
@@ -50,12 +52,10 @@ export function fullPools({ cephView }: Pick<KnowsPools, "cephView">): Pool[] {
   return cephView.maps.pools.filter(({ isFull }) => isFull);
 }
 
-/** Ceph frees the data of removed snapshots only in placement groups that have all their copies. */
 export function lacksCopies(groupState: string): boolean {
   return /undersized|degraded/.test(groupState);
 }
 
-/** The IDs of the pools in which Ceph cannot free all data of removed snapshots now. */
 export async function poolsLackingCopies(
   { cephView }: Pick<KnowsPools, "cephView">,
   ceph: Pick<CephCommands, "placementGroups">,
@@ -66,18 +66,29 @@ export async function poolsLackingCopies(
   return new Set(groups.flatMap(({ pool, state }) => (lacksCopies(state) ? pool : [])));
 }
 
-/** Whether Ceph frees the space of these sources' removed snapshots only after missing copies are back. */
-export async function waitsForCopies(
+/** The placement groups of the sources' data pools, as Ceph reports them now. */
+export async function groupsOf(
   cluster: KnowsPools,
   ceph: Pick<CephCommands, "placementGroups">,
   sources: readonly Source[],
   signal: AbortSignal,
-): Promise<boolean> {
-  const lacking = await poolsLackingCopies(cluster, ceph, { signal });
-  if (lacking.size === 0) return false;
+): Promise<{ readonly state: string }[]> {
   const poolsOf = dataPoolReader(cluster, signal);
-  for (const source of sources) {
-    if ((await poolsOf(source)).some(({ id }) => lacking.has(id))) return true;
-  }
-  return false;
+  const pools = new Set<number>();
+  for (const source of sources) for (const { id } of await poolsOf(source)) pools.add(id);
+  return (await ceph.placementGroups({ signal })).filter(({ pool }) => pools.has(pool));
+}
+
+/** Whether Ceph frees the space of these sources' removed snapshots only later. */
+export async function spaceDelayOf(
+  cluster: KnowsPools,
+  ceph: Pick<CephCommands, "placementGroups">,
+  sources: readonly Source[],
+  signal: AbortSignal,
+): Promise<SpaceDelay> {
+  const isAnyUnclean = cluster.cephView.groupStates.some(isUnclean);
+  const groups = isAnyUnclean ? await groupsOf(cluster, ceph, sources, signal) : [];
+  if (groups.some(({ state }) => lacksCopies(state))) return { waits_for_copies: true };
+  const percent = delayedPercent(groups);
+  return percent === 0 ? {} : { moving_percent: percent };
 }

@@ -4,6 +4,7 @@ import type { Outcome } from "#api/contract/outcome.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { PolicyRow, SnapshotRow } from "#features/storage/snapshots/contract.ts";
 import { keepText } from "#features/storage/snapshots/keep-text.ts";
+import { expirySentences } from "#features/storage/snapshots/purge-text.ts";
 import { call, Refusal } from "../../api.ts";
 import { change } from "../../change.ts";
 import { useCanChange } from "../../context.ts";
@@ -121,15 +122,18 @@ function TargetSnapshots({ target }: { readonly target: string }): VNode {
       actions={<ActionButton label="Take a snapshot" icon={Camera} run={take} />}
     >
       <Shown answer={answer}>
-        {({ policy, snapshots }) => (
+        {(list) => (
           <>
-            <Card title="Schedule" actions={<PolicyActions target={target} policy={policy} />}>
+            <Card title="Schedule" actions={<PolicyActions target={target} policy={list.policy} />}>
               <div>
-                <PolicyState policy={policy} />
+                <PolicyState policy={list.policy} />
               </div>
+              {expirySentences(list).map((text) => (
+                <p key={text} class="quiet">{text}</p>
+              ))}
             </Card>
             <Card title="Snapshots">
-              <SnapshotTable target={target} snapshots={snapshots} />
+              <SnapshotTable target={target} snapshots={list.snapshots} />
             </Card>
           </>
         )}

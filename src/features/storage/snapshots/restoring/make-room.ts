@@ -1,5 +1,6 @@
 // Makes room for a restore in place, by deleting the changed files and the later snapshots that hold their space.
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { isUnclean } from "#features/storage/capacity/snapshot-space.ts";
 import { listed } from "#features/storage/capacity/words.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
@@ -56,7 +57,7 @@ export async function roomFor(
 }
 
 /** The fewest folders whose changed files make enough room; null if all of them do not. */
-function enoughOf(changed: Changed, { needed, free }: PoolShortage): Changed | null {
+export function enoughOf(changed: Changed, { needed, free }: PoolShortage): Changed | null {
   const largestFirst = changed.toSorted((a, b) => b.bytes - a.bytes);
   let room = free;
   for (const [index, { bytes }] of largestFirst.entries()) {
@@ -64,6 +65,20 @@ function enoughOf(changed: Changed, { needed, free }: PoolShortage): Changed | n
     if (room >= margin * needed) return largestFirst.slice(0, index + 1);
   }
   return null;
+}
+
+/** Files and snapshots would be lost for space that Ceph does not free yet. Throws RESTORE_REFUSED. */
+export function refuseWhileUnclean(
+  groups: readonly { readonly state: string }[],
+  lack: PoolShortage,
+  { target }: FileSource,
+): void {
+  if (groups.length > 0 && !groups.some(({ state }) => isUnclean(state))) return;
+  throw new MicrocephError(
+    "RESTORE_REFUSED",
+    `${shortageText(lack)}. Deleting files and snapshots would not make room now, because Ceph frees their space only while all copies exist and no data is moving. Run the restore again after that, or ${shortageRemedy(lack, target)}`,
+    { hint: "Nothing was changed. Run `microceph status` to see what the cluster is doing.", data: lack },
+  );
 }
 
 /** Returns false if deleting would not help. Throws DATA_LOSS_UNCONFIRMED unless the confirmed folders suffice. */

@@ -28,11 +28,11 @@ import { type ChecksShares, checkForMassChange } from "../mass-changes/change-ch
 import { intactTimeOf, recordRestore } from "../mass-changes/holding.ts";
 import { sharesToCheck } from "../scheduling/stored-policies.ts";
 import { recordOf, storedTarget } from "../share-targets.ts";
-import { type KnowsPools, waitsForCopies } from "../source-pools.ts";
+import { groupsOf, type KnowsPools } from "../source-pools.ts";
 import { type FileSource, resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
 import { parseTarget, targetTitle } from "../target.ts";
-import { deleteForRoom, isRoomConfirmed, roomFor, untilFreed } from "./make-room.ts";
+import { deleteForRoom, enoughOf, isRoomConfirmed, refuseWhileUnclean, roomFor, untilFreed } from "./make-room.ts";
 import { discardFiles, measureFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
 import { discardImage, measureImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
 import { hasLostData, lostObjectsIn, refuseNewLosses } from "./restore-losses.ts";
@@ -162,8 +162,9 @@ export async function runRestore(
       const room = await roomFor(cluster, files, plan, work);
       const space = await measure(room);
       const { shortage: lack, changed = [] } = space;
-      if (lack?.limit !== "pool" || (await waitsForCopies(cluster, commandsOf(cluster), [files], signal)))
-        return space;
+      if (lack?.limit !== "pool") return space;
+      if (isMakingRoom || enoughOf(changed, lack) !== null)
+        refuseWhileUnclean(await groupsOf(cluster, commandsOf(cluster), [files], signal), lack, files);
       if (!isMakingRoom && !isRoomConfirmed(lack, changed, room, plan, files)) return space;
       await refuseOpenFiles(cluster, files, plan.path, signal);
       refuseSecondRestore(cluster, target, id);

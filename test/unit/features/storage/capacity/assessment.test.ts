@@ -469,6 +469,22 @@ describe("a full OSD", () => {
     expect(adviceWith(0.25, [1])).toEqual([expect.stringContaining("until the missing copies"), false]);
   });
 
+  it.each([
+    [1, /first lists what would be lost\. About \d+ % of that space returns only after/, true],
+    [Infinity, /cannot free that space until it has finished moving data/, false],
+  ])("promises no space of snapshots in %d groups that are moving", async (count, advice, hasButton) => {
+    const clean = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
+    const pools = clean.pools.map((pool) => ({
+      ...pool,
+      groups: pool.groups.map((one, at) => (at < count ? { ...one, state: "active+remapped+backfilling" } : one)),
+    }));
+    const snapshotFractions = new Map(pools.map(({ id }) => [id, 0.25]));
+    const { findings } = assess({ ...readingOf({ ...clean, pools }), snapshotFractions }, live, () => null);
+    const { text, buttons } = pageAdvice(findings[0]?.advice ?? say``, {});
+    expect(text).toMatch(advice);
+    expect(buttons.some(({ kind }) => kind === "purgeSnapshots")).toBe(hasButton);
+  });
+
   it("names the shares with held snapshots", async () => {
     const snapshot = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
     const { findings } = assess(readingOf(snapshot), { ...live, heldShares: ["photos"] }, () => null);

@@ -123,6 +123,17 @@ describe("a purge", () => {
     state.groupState = "active+undersized";
     expect(purgedSentences(await plan()).at(-1)).toMatch(/frees the space only after the offline node/);
   });
+
+  it("runs while data is moving, and says how much of the space returns only later", async () => {
+    const { state, member, confirm } = await withSnapshots();
+    state.groupState = "active+remapped+backfill_wait";
+    const states = [state.groupState, "active+clean", "active+clean+remapped", "active+clean+snaptrim"];
+    const groups = [...states.map((one) => ({ pool: 2, state: one })), { pool: 1, state: state.groupState }];
+    vi.spyOn(commandsOf(member), "placementGroups").mockResolvedValue(groups as never);
+    const purge = await confirm();
+    expect(purgedSentences(await purge()).at(-1)).toMatch(/about 25 % of the space only after the move/);
+    expect(state.snapshots).toEqual(["backup-1"]);
+  });
 });
 
 it("plans the purge of 60 shares with two commands and one task", async () => {
