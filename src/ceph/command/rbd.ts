@@ -14,6 +14,11 @@ export interface ForeignAccess {
   readonly key: string;
 }
 
+interface ProgramOptions extends CallOptions {
+  /** By default, the tools print local time without naming the zone. */
+  readonly printsUtc?: true;
+}
+
 /** The arguments with which any Ceph tool connects to this node's cluster as `client.admin`. */
 export function adminConnection(paths: Pick<CephPaths, "cephConf" | "adminKeyring">): string[] {
   return ["-c", paths.cephConf, "-n", "client.admin", "--keyring", paths.adminKeyring];
@@ -54,13 +59,14 @@ export class CephProgram {
   async text(
     program: "rbd" | "rados" | "ceph",
     command: readonly string[],
-    call: CallOptions = {},
+    call: ProgramOptions = {},
   ): Promise<string> {
-    const { deadlineMs = 30_000, signal } = call;
+    const { deadlineMs = 30_000, signal, printsUtc } = call;
     try {
       const { stdout } = await runProgram(program, [...this.#connection, ...command], {
         ...{ deadlineMs, secrets: this.#secrets },
         ...(signal === undefined ? {} : { signal }),
+        ...(printsUtc && { env: { TZ: "UTC" } }),
       });
       return stdout;
     } catch (error) {
@@ -75,7 +81,11 @@ export class CephProgram {
     }
   }
 
-  async json(program: "rbd" | "ceph", command: readonly string[], call: CallOptions = {}): Promise<unknown> {
+  async json(
+    program: "rbd" | "ceph",
+    command: readonly string[],
+    call: ProgramOptions = {},
+  ): Promise<unknown> {
     const text = await this.text(program, [...command, "--format", "json"], call);
     try {
       return JSON.parse(text);

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Condition, MemberRef } from "#health/condition.ts";
+import { localOffsetMinutes } from "#process/time-zone.ts";
 import {
   backupDamaged,
   backupFailed,
@@ -36,8 +37,6 @@ function pastTime(time: string, now: number): number {
   const parsed = Date.parse(time);
   return parsed > now + retryMs ? 0 : parsed;
 }
-
-export const localOffsetMinutes = (time: number): number => 0 - new Date(time).getTimezoneOffset();
 
 /** When a disk took over from another disk; 0 if it never has. */
 function returnTime({ returnedAt }: TargetState, now: number): number {

@@ -57,10 +57,13 @@ export const filePath = z
     `must not contain a name of more than ${longestName} bytes`,
   );
 
-/** The default destination of a restore: "a/b.txt" becomes "a/b (restored 2026-01-31 23.00.00).txt". */
-export function restoredPath(path: string, isDirectory: boolean, ms: number): string {
+/**
+ * The default destination of a restore: "a/b.txt" becomes "a/b (restored 2026-01-31 23.00.00).txt".
+ * @param time from `localTimeText`, like the times of the other names here
+ */
+export function restoredPath(path: string, isDirectory: boolean, time: string): string {
   // Windows allows no colon in a name.
-  const label = `restored ${new Date(ms).toISOString().slice(0, 19).replace("T", " ").replaceAll(":", ".")}`;
+  const label = `restored ${time.replace("T", " ").replaceAll(":", ".")}`;
   if (path === "") return label;
   const at = path.lastIndexOf("/") + 1;
   const name = path.slice(at);
@@ -74,7 +77,11 @@ export function restoredPath(path: string, isDirectory: boolean, ms: number): st
   return `${path.slice(start, at)}${stem.join("")}${ending}`;
 }
 
-export function restoredImageName(name: string, ms: number): string {
-  const time = new Date(ms).toISOString().slice(0, 19).replace(/[-:]/g, "").replace("T", "-");
-  return `${name.slice(0, 170)}-restored-${time}`;
+/** Only the names of scheduled snapshots are parsed, and those are in UTC. */
+export function timedSnapshotName(prefix: string, time: string): string {
+  return prefix + time.replace("T", "-").replaceAll(":", "_");
+}
+
+export function restoredImageName(name: string, time: string): string {
+  return `${name.slice(0, 170)}-restored-${time.replace(/[-:]/g, "").replace("T", "-")}`;
 }

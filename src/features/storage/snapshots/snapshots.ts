@@ -1,6 +1,5 @@
 import { z } from "zod";
 import type { CephCommands } from "#ceph/command/commands.ts";
-import { type KnowsPools, spaceDelayOf } from "./source-pools.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import { updatePreviousVersions } from "#features/storage/share-volumes/previous-versions.ts";
@@ -8,14 +7,16 @@ import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
 import { pathsOf } from "#node/runtime-of.ts";
+import { localTimeText } from "#process/time-zone.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { forgetHeldSnapshot } from "./mass-changes/holding.ts";
-import { originOf } from "./names.ts";
+import { originOf, timedSnapshotName } from "./names.ts";
 import { skipCurrentSlot } from "./scheduling/policies.ts";
-import { futureSnapshots, scheduledTime, timeInName } from "./scheduling/retention.ts";
+import { futureSnapshots, scheduledTime } from "./scheduling/retention.ts";
 import { findPolicy, policyRow } from "./scheduling/stored-policies.ts";
+import { type KnowsPools, spaceDelayOf } from "./source-pools.ts";
 import { clientTime, type ReachesSources, resolveSource, type SnapshotNode, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { type Target, targetText, targetTitle } from "./target.ts";
@@ -71,7 +72,7 @@ export async function createSnapshot(
 ): Promise<SnapshotRow> {
   const source = await resolveSource(cluster, target, signal);
   const store = snapshotStore(cluster.deps.cephNode, source);
-  const name = requestedName ?? `manual-${timeInName(cluster.deps.now())}`;
+  const name = requestedName ?? timedSnapshotName("manual-", localTimeText(cluster.deps.now()));
   if ((await store.names(signal)).includes(name)) {
     throw new MicrocephError("NAME_TAKEN", `${targetTitle(target)} already has a snapshot ${name}`, {
       hint: "Choose another name.",

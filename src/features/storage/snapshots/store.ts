@@ -96,11 +96,11 @@ function imageStore(node: SnapshotNode, { pool, name: image, target }: ImageSour
         throw isRefusal(error, "EROFS") ? readOnlyCopyError({ target }) : error;
       });
   const list = async (signal: AbortSignal): Promise<StoredSnapshot[]> => {
-    const answer = await rbd.json("rbd", ["snap", "ls", `${pool}/${image}`], { signal });
-    // `rbd` prints local time, and no time for a snapshot that is older than Ceph 12.
+    const answer = await rbd.json("rbd", ["snap", "ls", `${pool}/${image}`], { signal, printsUtc: true });
+    // `rbd` prints no time for a snapshot that is older than Ceph 12.
     return parseAnswer("rbd snap ls", imageSnapshots, answer).map(({ name, timestamp }) => ({
       name,
-      createdAt: new Date(Date.parse(timestamp) || 0).toISOString(),
+      createdAt: new Date(Date.parse(`${timestamp} UTC`) || 0).toISOString(),
     }));
   };
   return {

@@ -1,6 +1,8 @@
 // Parses what Samba's module `full_audit` logs. Samba escapes nothing, but it begins each message with a header in the
 // first column, and indents every other line. No name can therefore begin or end a message.
+
 import type { ChangeLine } from "#features/storage/share-volumes/change-record.ts";
+import { refreshTimeZone } from "#process/time-zone.ts";
 
 /** The session's user, the client's address and name, and the share's directory. Samba removes `|` from the names. */
 export const auditPrefix = "%U|%I|%m|%P";
@@ -25,6 +27,7 @@ export interface LoggedChange {
  */
 export function changesIn(log: Buffer, writtenAt: number): { changes: LoggedChange[]; length: number } {
   const messages: { start: number; head: string; parts: Buffer[] }[] = [];
+  refreshTimeZone();
   let isComplete = true;
   let at = 0;
   while (at < log.length) {

@@ -9,6 +9,7 @@ import {
 import { recordRestore } from "#features/storage/snapshots/mass-changes/holding.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import type { CephWork, Remembers } from "#node/define-job.ts";
+import { localTimeText } from "#process/time-zone.ts";
 import { type Catalog, currentSnapshotId, type Entry, withCurrentIds } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "../contract.ts";
 import { keyOf, storedCopies } from "../history.ts";
@@ -331,5 +332,7 @@ function stepsOf(
 /** A copy is named after its backup, unless that backup repeats older data. */
 function copyNameOf(entry: Entry, catalog: Catalog): string {
   const at = entry.at < catalog.at ? entry.at : catalog.at;
-  return `restored-${at.slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
+  // A repeated restore finds its unfinished image or bucket by this name, also on a member in another time zone.
+  const isFolder = ["share", "fs"].includes(entry.definition.kind);
+  return `restored-${(isFolder ? localTimeText(Date.parse(at)) : at).slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
 }

@@ -4,6 +4,7 @@ import type { PeerId } from "#ids/ids.ts";
 import type { Call } from "#node/call.ts";
 import { isAlive, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
 import type { KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import { localOffsetMinutes } from "#process/time-zone.ts";
 import {
   checkCredentials,
   hostOf,
@@ -20,7 +21,7 @@ import { asFullTarget } from "../restic/restic-errors.ts";
 import type { Snapshot } from "../restic/tags.ts";
 import { chooseRunner } from "../runner.ts";
 import { extendedRule, longerRule } from "../saving/keep-rule.ts";
-import { localOffsetMinutes, nextBackupAt, type OfflineRunner, warningOf } from "../schedule.ts";
+import { nextBackupAt, type OfflineRunner, warningOf } from "../schedule.ts";
 import { initialLayout } from "../sources/layout.ts";
 import { type Place, spellingAdvice } from "./fault-advice.ts";
 import { insideClusterReason } from "./inside-cluster.ts";

@@ -8,11 +8,11 @@ import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import type { CallsMembers, HasClocks, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
 import { askMember } from "#node/member-job.ts";
 import { placedOn } from "#node/services/placed-report.ts";
+import { localTimeText } from "#process/time-zone.ts";
 import type { RestoreRequest } from "../contract.ts";
 import { runFileTask } from "../file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "../holds.ts";
-import { namePrefixes, restoredImageName, restoredPath } from "../names.ts";
-import { timeInName } from "../scheduling/retention.ts";
+import { namePrefixes, restoredImageName, restoredPath, timedSnapshotName } from "../names.ts";
 import { targetNamed } from "../scheduling/stored-policies.ts";
 import { recordOf } from "../share-targets.ts";
 import { describedEntry, requireSnapshot } from "../snapshots.ts";
@@ -107,7 +107,7 @@ export async function planRestore(
       ? await planFiles(cluster, source, request, writable, signal)
       : await planImage(cluster, source, request, signal);
   // An older snapshot of the same name would not have the data that is about to be replaced.
-  let safety = `${namePrefixes.restore}${timeInName(cluster.deps.now())}`;
+  let safety = timedSnapshotName(namePrefixes.restore, localTimeText(cluster.deps.now()));
   while (names.includes(safety)) safety += "_";
   return {
     ...recordOf(source.target),
@@ -137,7 +137,7 @@ async function planImage(
     throw new MicrocephError("USAGE", "an image can only be restored as a whole, so omit the path");
   if (request.delete)
     throw new MicrocephError("USAGE", "an image is always restored as a whole, so omit --delete");
-  const to = request.to ?? restoredImageName(source.name, cluster.deps.now());
+  const to = request.to ?? restoredImageName(source.name, localTimeText(cluster.deps.now()));
   if (!rbdName.safeParse(to).success) {
     throw new MicrocephError(
       "USAGE",
@@ -169,7 +169,8 @@ async function planFiles(
   const { type, bytes, path, space, ...found } = inspection.parse(
     await runFileTask(cluster.deps.cephNode, source, task, { signal }),
   );
-  const to = found.to ?? restoredPath(found.presentPath, type === "directory", cluster.deps.now());
+  const to =
+    found.to ?? restoredPath(found.presentPath, type === "directory", localTimeText(cluster.deps.now()));
   if (source.target.kind === "fs") refuseShareFiles(cluster, source, inPlace ? path : to);
   else if (inPlace) await refuseOpenFiles(cluster, source, path, signal);
   // The job waits for an unknown figure, and can make room.

@@ -89,7 +89,7 @@ export function intervalOf(keep: Keep): Interval {
 }
 
 /** A time as Ceph writes it in the name of a scheduled snapshot: 2026-01-31-23_00_00_UTC. */
-export function timeInName(ms: number): string {
+function timeInName(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace("T", "-").replaceAll(":", "_")}_UTC`;
 }
 

@@ -44,7 +44,7 @@ describe("names and paths", () => {
   });
 
   const label = "restored 2026-03-04 10.05.06";
-  const now = Date.UTC(2026, 2, 4, 10, 5, 6);
+  const now = "2026-03-04T10:05:06";
   it.each([
     ["a/b.txt", false, `a/b (${label}).txt`],
     ["b.tar.gz", false, `b (${label}).tar.gz`],
