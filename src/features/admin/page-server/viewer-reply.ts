@@ -2,6 +2,7 @@
 import { job as jobSchema, kindsThatNameFiles } from "#api/contract/jobs.ts";
 import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import { withoutNames } from "#features/monitoring/incidents/incident-text.ts";
+import { withoutLongPathFolder } from "#features/protection/backup/saving/long-paths.ts";
 import type { Condition } from "#health/condition.ts";
 import { withoutLogQuotes } from "#health/log-quote.ts";
 import type { PageCall } from "./page-calls.ts";
@@ -19,7 +20,7 @@ export function forViewer(call: PageCall, reply: unknown): unknown {
   return JSON.parse(JSON.stringify(shown ?? null), (key, value) => {
     // The reason of a failure in the history can quote a file name or a program's output.
     if (key === "logLines" || (call === "activity" && key === "reason")) return undefined;
-    if (typeof value === "string") return withoutLogQuotes(value);
+    if (typeof value === "string") return withoutLongPathFolder(withoutLogQuotes(value));
     if (value?.code === massChange && value.severity) return withoutFolders(value);
     return value?.names_files && value.action ? withoutNames(value) : value;
   });

@@ -27,6 +27,7 @@ import { failureText, restoreBackup, restoreProgress } from "./restoring/restore
 import { deleteExpired } from "./saving/delete-expired.ts";
 import { untilDeletionEnds } from "./saving/deletion-lock.ts";
 import { rethrowNamingHolds } from "./saving/held-copies.ts";
+import { longPathsText } from "./saving/long-paths.ts";
 import { backupProgress, makeBackup } from "./saving/make-backup.ts";
 import { omissionsOf } from "./saving/omissions.ts";
 import { withoutFileNames } from "./saving/unreadable-files.ts";
@@ -171,10 +172,13 @@ async function backUp(
         ? null
         : { since: postponedDeletion?.since ?? new Date(now()).toISOString(), reason, ...refused },
   }));
-  const failures = withoutFileNames(catalog.failures, id);
+  const failures = withoutFileNames(catalog, id);
   if (failures.length > 0) {
     const shares = sharesOf(cluster.document.view().services);
-    throw new MicrocephError("BACKUP_INCOMPLETE", incompleteText(shares, current, failures));
+    // The usual remedy would exclude a whole share because of one folder.
+    const hasLongPaths = current.some((copy) => longPathsText(copy, id) !== null);
+    const options = hasLongPaths ? { hint: "Fix the reported problem, and run the backup again." } : {};
+    throw new MicrocephError("BACKUP_INCOMPLETE", incompleteText(shares, current, failures), options);
   }
   return {
     id,

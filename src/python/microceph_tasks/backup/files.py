@@ -13,13 +13,13 @@ from ..ceph.metadata import restore_creation_times
 from ..runner import ProgramFailed, Request, send
 from ..snapshots.names import TEMPORARY_PREFIX as STAGING_PREFIX
 from ..snapshots.names import Naming
-from ..snapshots.paths import is_present
+from ..snapshots.paths import has_entry, is_present, split
 from ..snapshots.space import pool_of, quota_shortage
 from .contents import Contents
 from .conversion import adapt_top, repair_tree
 from .file_sizes import mark_damaged, original_sizes
+from .long_paths import restore_paths
 from .lost_files import lost_file_arguments
-from .owners import restore_with_owners
 from .placement import DIRECTORY, VOLUMES, changed_permissions, is_directory, is_vacant, lacks_anything, merge
 from .stages import estimated_bytes, stage_arguments
 from .stored import report_loss, stored_bytes
@@ -232,9 +232,6 @@ def fill(request: Request) -> dict[str, object]:
         shortage = contents.shortage(paths or [request["root"]], here, pool)
         if shortage is not None:
             return dict(directory=None, shortage=shortage)
-    # restic's patterns treat these characters as syntax.
-    includes = ["--include=" + re.sub(r"[\\*?[]", r"\\\g<0>", path) for path in paths]
-    restore = [*request["restic"], "restore", "--sparse", request["snapshot"], *includes]
     descriptor, lock = open_staging(staging)
     base = f"/proc/self/fd/{descriptor}"
     is_ready = is_present(f"{base}/ready")
@@ -244,8 +241,8 @@ def fill(request: Request) -> dict[str, object]:
         if request["path"] is None:
             prepare_namespaces(tree, request["namespaces"], contents)
         try:
-            restore_with_owners(request, restore, f"{base}/partial", descriptor)
-            if not all(is_present(f"{base}/partial{path}") for path in paths):
+            restore_paths(request, paths, f"{base}/partial", descriptor)
+            if not all(has_entry(descriptor, split(f"partial{path}")) for path in paths):
                 raise FileNotFoundError(f"restic has not restored {request['path']}")
         except (ProgramFailed, FileNotFoundError) as error:
             # The share's users could not delete a copy that has used up their space.

@@ -73,6 +73,11 @@ def required(start: int, names: Sequence[str], missing: str, cause: str | None =
         yield found
 
 
+def has_entry(start: int, names: Sequence[str]) -> bool:
+    with walked(start, names[:-1]) as parent:
+        return status_of(parent, names[-1]) is not None
+
+
 def names_in(start: int | None, names: Sequence[str]) -> list[str]:
     """Lists a directory below another one. The list is empty if there is no such directory."""
     with walked(start, names) as directory:

@@ -4,6 +4,7 @@ import { isMicrocephError } from "#errors/microceph-error.ts";
 import { type Sample, sample } from "../catalog.ts";
 import type { Message, RunOptions } from "../restic/repository.ts";
 import { exitCodeOf, exitCodes } from "../restic/restic-errors.ts";
+import { unreadablePath } from "./long-paths.ts";
 import type { Saved, Saving } from "./make-backup.ts";
 import { summaryOf } from "./summary.ts";
 import { mostUnreadable } from "./unreadable-files.ts";
@@ -88,7 +89,7 @@ async function runRestic(
     const cause = text.slice(text.lastIndexOf(": ") + 1).trim();
     hasLostMount ||= lostMount.test(cause);
     if (errors.size <= mostUnreadable)
-      errors.set(relative(directory, resolve(directory, item ?? "")), cause.slice(0, 200));
+      errors.set(...unreadablePath(relative(directory, resolve(directory, item ?? "")), cause.slice(0, 200)));
   };
   const request = { restic: [...restic, ...rest], root, excluded: [...excluded], shares, stage };
   const scan = { pools, most_unreadable: mostUnreadable };
@@ -101,7 +102,8 @@ async function runRestic(
         onMessage: (message) => {
           if (message.message_type === "sample")
             samples.push(...(sample.array().safeParse([message]).data ?? []));
-          else if (message.message_type === "lost") errors.set(message.item ?? "", message.message ?? "");
+          else if (message.message_type === "lost")
+            errors.set(...unreadablePath(message.item ?? "", message.message ?? ""));
           else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
           else if (message.message_type === "estimate") totalBytes = Number(message.total_bytes);
           else onMessage({ ...message, total_bytes: totalBytes });

@@ -1,14 +1,17 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { isLossOf, type RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
 import { counted } from "#ids/counted.ts";
-import type { Entry } from "../catalog.ts";
+import type { Catalog, Entry } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
 import { numberOf, type Snapshot, tags } from "../restic/tags.ts";
+import { longPathsText } from "./long-paths.ts";
 
 type UnreadableFile = NonNullable<Entry["unreadable"]>[number];
 
 /** With more unreadable files than this, the source fails, and its previous copy remains the newest. */
 export const mostUnreadable = 1000;
+
+const longestShownPath = 300;
 
 const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
 
@@ -63,7 +66,10 @@ export function withLosses<Copy extends Pick<Entry, "unreadable">>(
 function unreadableText(files: readonly UnreadableFile[]): string {
   const shown = files.slice(0, 3).map(({ path, error, backup }) => {
     const kept = backup === undefined ? "" : `; the last backup from before this error is ${backup}`;
-    return `${JSON.stringify(path)} (${error}${kept})`;
+    // `backup list` shows the whole path.
+    const start =
+      path.length > longestShownPath ? `${path.slice(0, longestShownPath).toWellFormed()}…` : path;
+    return `${JSON.stringify(start)} (${error}${kept})`;
   });
   const rest = files.length > shown.length ? `, and ${files.length - shown.length} more` : "";
   return `the backup lacks ${counted(files.length, "path")} that could not be read: ${shown.join(", ")}${rest}`;
@@ -82,7 +88,18 @@ export function incompleteCopies(entries: readonly Entry[]): SourceFailure[] {
 }
 
 /** Viewers and alerts get the error of a backup, and may not learn the names of users' files. */
-export function withoutFileNames(failures: readonly SourceFailure[], backup: string): SourceFailure[] {
+export function withoutFileNames(
+  { failures, entries }: Pick<Catalog, "failures" | "entries">,
+  backup: string,
+): SourceFailure[] {
   const error = `some files could not be read, which \`microceph backup list --backup ${backup}\` names`;
-  return failures.map((one) => (one.names_files ? { source: one.source, error } : one));
+  return failures.map((one) => {
+    if (!one.names_files) return one;
+    // A source that has failed as a whole is listed with an older copy.
+    const copy = entries.find(
+      ({ source, unreadable }) =>
+        source === one.source && unreadable && unreadableText(unreadable) === one.error,
+    );
+    return { source: one.source, error: longPathsText(copy ?? {}, backup) ?? error };
+  });
 }

@@ -4,13 +4,16 @@ import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { hostOf, useRepository } from "#features/protection/backup/access.ts";
 import { restoredText } from "#features/protection/backup/backup-text.ts";
+import { type Entry, readCatalog } from "#features/protection/backup/catalog.ts";
 import { versionsText } from "#features/protection/backup/finding/find-command.ts";
 import { searchJob } from "#features/protection/backup/finding/search-job.ts";
 import type { Repository } from "#features/protection/backup/restic/repository.ts";
 import { restoreBackup } from "#features/protection/backup/restoring/restore-backup.ts";
 import { restoreFiles } from "#features/protection/backup/restoring/restore-files.ts";
+import { withoutLongPathFolder } from "#features/protection/backup/saving/long-paths.ts";
 import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
 import { saveDirectory } from "#features/protection/backup/saving/save-directory.ts";
+import { withoutFileNames } from "#features/protection/backup/saving/unreadable-files.ts";
 import * as fileSources from "#features/protection/backup/sources/file-sources.ts";
 import * as identity from "#features/protection/backup/sources/identity.ts";
 import { isInstalled } from "#process/is-installed.ts";
@@ -161,9 +164,56 @@ fs:docs/-plan (4 B, changed 2001-09-09 01:46 UTC)
     expect(shell("cat out/*/old/caf*.txt")).toBe("mine\n");
   });
 
+  it("comes back with all that was stored beside paths that are too long, whose folder is named", async () => {
+    const { base, day, shell, use } = await household();
+    // The paths have about 4,096 bytes. More of them are too long than a backup may list.
+    const create = `import os
+for name in ["Deep Földer"] + ["語" * 64] * 20: os.mkdir(name); os.chdir(name)
+for name in ["f" * length for length in range(150, 230)] + [f"{one:0250}" for one in range(1100)]: open(name, "w").write("x")`;
+    const id = await day(`echo mine >Other; python3 -c '${create}'`);
+    const catalog = await use((repository) => readCatalog(repository, id));
+    const [{ error = "" } = {}] = withoutFileNames(catalog, id);
+    expect(error).toMatch(
+      /^all other files are saved, but some paths in the folder "Deep Földer" .* shorten/,
+    );
+    expect(withoutLongPathFolder(error)).not.toContain("Földer");
+    const stored = (await use((repository) => repository.read(["ls", catalog.entries[0]?.snapshot ?? ""])))
+      .split("\n")
+      .flatMap((line) => /"path":"\/files\/([^"]*)"/.exec(line)?.[1] ?? []);
+    const deepest = stored.reduce((a, b) => (b.length > a.length ? b : a));
+    const restored = async (path?: string): Promise<string[]> => {
+      shell("rm -rf out; mkdir out; touch out/present");
+      const restoring = { entry: catalog.entries[0] as Entry, path, copyName: "copy", resumed: {} };
+      const target = { kind: "fs", name: "docs" } as const;
+      await use((repository) =>
+        restoreFiles(
+          { ...restoring, repository, remember() {}, announce() {}, onMessage() {} },
+          { cwd: join(base, "out"), mayCopy: true, target, naming: "exact", writable: {} },
+        ),
+      );
+      return shell("find out/copy -mindepth 1 ! -empty -printf '%P\\n'").trim().split("\n").sort();
+    };
+    try {
+      expect(await restored()).toEqual(stored.toSorted());
+      expect(await restored("Deep Földer")).toEqual(stored.filter((one) => one !== "Other").sort());
+      expect(await restored(deepest)).toEqual(stored.filter((one) => `${deepest}/`.startsWith(`${one}/`)));
+    } finally {
+      // Node cannot remove such paths.
+      shell("rm -rf files out");
+    }
+  });
+
   it("is found in any case and with any accents, and by the name of its folder", async () => {
     const { day, find } = await household();
-    const names = ["Caf\u00e9.txt", "cafe\u0301.doc", "._Caf\u00e9.txt", "Stra\u00dfe", "why\uf025", "a[1]"];
+    const names = [
+      "Caf\u00e9.txt",
+      "cafe\u0301.doc",
+      "._Caf\u00e9.txt",
+      "Stra\u00dfe",
+      "why\uf025",
+      "a[1]",
+      "Łódź Søren",
+    ];
     await day(`mkdir 2019 2020; touch 2019/beach.jpg 2020/beach.jpg '${names.join("' '")}'`);
     const expected = {
       "CAF\u00c9": [names[0], names[1]],
@@ -172,6 +222,7 @@ fs:docs/-plan (4 B, changed 2001-09-09 01:46 UTC)
       STRASSE: [names[3]],
       "why?": [names[4]],
       "[1]": ["a[1]"],
+      "lodz soren": ["Łódź Søren"],
       "beach 2019": ["2019/beach.jpg"],
       "2020": ["2020"],
       files: [],
