@@ -14,6 +14,7 @@ import type { PlacedReport } from "#api/contract/services.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { shortBuild } from "#version/build-text.ts";
+import { undeletedText } from "./access/shares/undeleted-text.ts";
 import { connectionsText } from "./access/users/connections-text.ts";
 import type { PageChange } from "./admin/page-server/page-calls.ts";
 import type { Endpoints } from "./routes.ts";
@@ -249,6 +250,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     says: ({ repaired, renamed }) => `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`,
     unless: ({ repaired, renamed }) => repaired + renamed === 0 && unchanged("No file needed a repair."),
   },
+  undeleteFile: { says: undeletedText },
   emptyRecycleBin: { says: ({ name }) => `Emptied the recycle bin of ${name}.` },
   importShare: {
     says: ({ outcome }) => `Imported ${counted(outcome?.files ?? 0, "file")}.`,

@@ -78,6 +78,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "renameShare",
       "repairShare",
       "emptyRecycleBin",
+      "undeleteFile",
     ],
     ...[
       "setBackupCredentials",

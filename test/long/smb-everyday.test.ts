@@ -46,6 +46,7 @@ labSuite("everyday programs on an SMB share", () => {
     ["checks a file's mode only when the file is opened", "change_mode"],
     ["deletes a file at the same cost, however many copies the bin has", "repeat_deletion"],
     ["keeps only a connection's own journals out of the bin", "journals"],
+    ["keeps the lock files of office programs out of the bin", "lock_files"],
     ["finds the copies in the bin under their earlier and their present names", "versions"],
     ["empties a bin that has a file with a future date", "future_date"],
     ["has several writes at the OSDs after the date was set, and keeps the last date", "date_first"],

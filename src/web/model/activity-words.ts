@@ -25,6 +25,7 @@ const buttonNames: Readonly<Record<string, string>> = {
   "set replicas": "keep more copies",
   "set share": "change share",
   "set update policy": "change the update settings",
+  "undelete file": "restore from the recycle bin of",
   "vacate disk": "prepare to replace disk",
 };
 

@@ -15,6 +15,7 @@ import {
   placeText,
   restorablePath,
   searchEverywhere,
+  undeleteRequest,
 } from "#features/protection/backup/finding/search-everywhere.ts";
 import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { withFullStop } from "#health/text.ts";
@@ -157,7 +158,14 @@ function Changes({ record }: { readonly record: FoundChanges }): VNode | null {
 function restoreButton(version: FileVersion): VNode | null {
   const { source, bytes, copy } = version;
   const path = restorablePath(version);
-  if (copy === null || (path === "" && copy.target !== undefined)) return null;
+  if (version.kept_in !== undefined) return null;
+  if (copy === null) {
+    const request = undeleteRequest(version);
+    if (request === null) return null;
+    const run = () => change("undeleteFile", request);
+    return <ActionButton label="Restore" name={`Restore ${path}`} icon={History} run={run} />;
+  }
+  if (path === "" && copy.target !== undefined) return null;
   const { id, at, target: name } = copy;
   return (
     <DialogButton label="Restore" name={`Restore ${path} from ${id}`} icon={History}>

@@ -35,6 +35,7 @@ export const excused: Readonly<Record<string, string>> = {
     setting keepOlderKey createKernelKey removeKernelKey setLogLevel createPool removePool createFileSystem
     removeFileSystem createFolder createExport removeExport setHomeFolders addBackupTarget addBackupDisk
     createBackupKey removeBackupTarget removeBackupDisk setBackupCredentials setBackupPassphrase backup`,
+  "it needs a file that an SMB client has deleted": "undeleteFile",
   "they would delete what other cases read": "purgeSnapshots forgetBackupSources removeImage",
   "they concern one image, which is rarely enlarged or deleted": "growImage planImageRemoval",
   "it needs a secret from an earlier reply, and does the work of `createS3Key` in reverse": "removeS3Key",

@@ -212,6 +212,15 @@ def journals():
     expect(sorted(client.entries(f"{BIN}/db")), kept)
 
 
+def lock_files():
+    client = connect()
+    client.mkdir("office")
+    for name in ("Plan B.odt", ".~lock.Plan B.odt#", "~$Plan B.docx"):
+        store(client, f"office/{name}")
+        client.unlink(f"office/{name}")
+    expect(list(client.entries(f"{BIN}/office")), ["Plan B.odt"])
+
+
 def versions():
     """The bin has a copy that an earlier version has named."""
     client = connect()

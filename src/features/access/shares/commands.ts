@@ -13,6 +13,7 @@ import { shellWord } from "#ids/shell-word.ts";
 import type { ShareChange } from "./contract.ts";
 import { removedShareTable, shareTable, shareText } from "./share-text.ts";
 import { usageText } from "./space-text.ts";
+import { undeletedText } from "./undeleted-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice, virtualIpOutcome } from "./virtual-ip-question.ts";
 
 const clientHelp = (protocols: string): string =>
@@ -244,6 +245,13 @@ export const commands: CliCommand[] = [
         (share) =>
           `Emptied the recycle bin of ${share.name}. Files that a snapshot contains still use space.\n`,
       ),
+    ),
+
+  command("share undelete", "Move a file or folder out of a share's recycle bin")
+    .argument("<name>", "name of the share")
+    .argument("<path>", "path in the recycle bin, as `microceph find` prints it")
+    .run(({ client, print }, name, path) =>
+      print(client.undeleteFile({ name, path }), (restored) => `${undeletedText(restored)}\n`),
     ),
 
   command("share home-folders", "Show or set whether each user gets a private share")

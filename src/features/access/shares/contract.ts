@@ -400,6 +400,15 @@ export const shareEndpoints = {
     body: z.strictObject({ confirmed: flag("agree to delete these files") }),
     result: z.object({ name: z.string() }),
   },
+  undeleteFile: {
+    summary: "Move a file or folder out of a share's recycle bin, without replacing anything",
+    params: shareParams,
+    body: z.strictObject({ path: listedDirectory.unwrap().describe("the path in the recycle bin") }),
+    reply: z.object({
+      name: z.string(),
+      restored_to: z.string().describe("the former path, or a path beside it if that is taken"),
+    }),
+  },
   homeFolders: {
     summary: "Whether each user gets a private share",
     reply: z.object({ enabled: z.boolean() }),

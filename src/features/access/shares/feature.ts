@@ -14,6 +14,7 @@ import {
   sharesOf,
 } from "#features/storage/share-volumes/stored-shares.ts";
 import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import { undelete } from "#features/storage/snapshots/restoring/undelete.ts";
 import { defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
@@ -157,6 +158,10 @@ export const feature: Feature<typeof shareEndpoints> = {
         "DATA_LOSS_UNCONFIRMED",
         `this would delete all files in the recycle bin of ${share.name}`,
       );
+    },
+    undeleteFile: async ({ name, path }, { cluster, signal }) => {
+      const share = shareNamed(cluster, name);
+      return { name: share.name, restored_to: await undelete(cluster, share, path, signal) };
     },
     homeFolders: (_, { cluster }) => ({ enabled: hasHomeFolders(cluster) }),
     setHomeFolders: ({ enabled }, { cluster, join }) => {

@@ -13,6 +13,7 @@ export const routes: Routes<typeof shareEndpoints> = {
   formerShares: { method: "GET", path: "/1.0/removed-shares", deadline: "ceph" },
   repairShare: { method: "POST", path: "/1.0/shares/{name}/repair" },
   emptyRecycleBin: { method: "DELETE", path: "/1.0/shares/{name}/recycle-bin" },
+  undeleteFile: { method: "POST", path: "/1.0/shares/{name}/undelete", deadline: "minutes" },
   homeFolders: { method: "GET", path: "/1.0/home-folders" },
   setHomeFolders: { method: "PUT", path: "/1.0/home-folders", deadline: "ceph", storesData: true },
 };

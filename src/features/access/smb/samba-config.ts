@@ -156,7 +156,7 @@ function shareParameters({ isUnencrypted }: SmbSettings, share: ServedShare, hos
     "recycle:keeptree": "yes",
     "recycle:versions": "yes",
     "recycle:directory_mode": "0755",
-    "recycle:exclude": "~$* .DS_Store Thumbs.db",
+    "recycle:exclude": "~$* .~lock.*# .DS_Store Thumbs.db",
     "shadow:mountpoint": dirname(share.path),
     "shadow:snapdir": versionsDirectory(share),
     [`${ceph}:config_file`]: cephConf,

@@ -21,7 +21,7 @@ import type { ActivityEntry, SharedState } from "./state.ts";
 export const actors = { link: "(sign-in link)", terminal: "(terminal)", shareUser: "(share user)" } as const;
 
 /** The `path` of these routes names a user's file. */
-const fileRoutes = ["restoreSnapshot", "restoreBackup"];
+const fileRoutes = ["restoreSnapshot", "restoreBackup", "undeleteFile"];
 /** Version 0.4.0 knows only these outcomes. */
 const coarseOutcomes: Readonly<Record<OutcomeKind, ActivityEntry["outcome"]>> = {
   changed: "done",

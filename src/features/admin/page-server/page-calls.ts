@@ -191,6 +191,7 @@ export const pageCalls = {
   formerShares: view(),
   renameShare: change(["name", "new_name", "consent"]),
   repairShare: change(["name", "consent"]),
+  undeleteFile: change(["name", "path"]),
   emptyRecycleBin: change(["name", "confirmed"], { confirm: () => "empty bin" }),
   // `folder` and `to` are relative to the source and the share, and cannot name a file of the host.
   importShare: change(

@@ -353,7 +353,10 @@ const fileVersion = z.object({
         .describe("the present name of a share that was renamed after this backup, as share:NAME"),
     })
     .nullable()
-    .describe("the newest snapshot or backup that has this version; null for the recycle bin"),
+    .describe(
+      "the newest snapshot or backup that has this version; null for the recycle bin, and for the files of a removed share",
+    ),
+  kept_in: z.string().optional().describe("only for a removed share: the file system that keeps its files"),
 });
 export type FileVersion = Shape<typeof fileVersion>;
 const foundFiles = z.object({

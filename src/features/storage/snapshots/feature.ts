@@ -82,7 +82,8 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     ];
   },
   handlers: {
-    snapshots: ({ target }, { ceph, cluster, signal }) => listSnapshots(cluster, ceph, targetIn(cluster, target), signal),
+    snapshots: ({ target }, { ceph, cluster, signal }) =>
+      listSnapshots(cluster, ceph, targetIn(cluster, target), signal),
     snapshotFiles: ({ target, ...item }, { cluster, signal }) =>
       listFiles(cluster, targetIn(cluster, target), item, signal),
     createSnapshot: ({ target, name }, { cluster, signal }) =>
@@ -90,7 +91,9 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     removeSnapshot: async ({ target, ...removal }, { ceph, cluster, signal }) => {
       const source = await removeSnapshot(cluster, targetIn(cluster, target), removal, signal);
       // The snapshot is removed, so a failed check must not fail the request.
-      const delay = await spaceDelayOf(cluster, ceph, [source], signal).catch(() => ({ waits_for_copies: true }));
+      const delay = await spaceDelayOf(cluster, ceph, [source], signal).catch(() => ({
+        waits_for_copies: true,
+      }));
       return { name: removal.name, ...delay };
     },
     releaseHolds: (request, { cluster }) => {

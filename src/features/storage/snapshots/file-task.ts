@@ -40,6 +40,15 @@ export interface Room {
 export type FileTask =
   | { readonly action: "snapshots" }
   | { readonly action: "create" | "remove"; readonly snapshot: string }
+  | {
+      readonly action: "undelete";
+      /** Relative to the recycle bin. */
+      readonly recycled: string;
+      /** The number of characters that the bin has put before the name. */
+      readonly prefixLength: number;
+      readonly beside: { readonly file: string; readonly directory: string };
+      readonly temporary: string;
+    }
   | ({ readonly action: "browse" } & Item)
   | ({ readonly action: "inspect" } & Measured)
   | ({ readonly action: "measure"; readonly temporary: string; readonly room?: Room } & Measured)
@@ -74,6 +83,7 @@ const accessFor: Readonly<Record<FileTask["action"], MountAccess>> = {
   stage: "layout",
   publish: "layout",
   discard: "write",
+  undelete: "write",
   delete_changed: "write",
   replace: "layout",
 };

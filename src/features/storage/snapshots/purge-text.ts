@@ -21,7 +21,9 @@ export function freedText(delay: SpaceDelay): string {
 
 /** Empty unless a policy removes snapshots whose space returns only later. */
 export function expirySentences(list: SnapshotList): string[] {
-  return list.policy === null ? [] : delaySentences(list).map((text) => `Old snapshots still expire. ${text}`);
+  return list.policy === null
+    ? []
+    : delaySentences(list).map((text) => `Old snapshots still expire. ${text}`);
 }
 
 /** One phrase for each target. It names the snapshots that no schedule took, because somebody chose to keep those. */

@@ -63,12 +63,17 @@ def sizes(client: Any, request: dict[str, Any]) -> object:
     return for_each(request["paths"], read)
 
 
+def file_directories(client: Any, subvolume: bytes) -> list[bytes]:
+    """The files of a subvolume are in the directory that a UUID names."""
+    return [name for name in names_in(client, subvolume) if re.fullmatch(rb"[0-9a-f-]{36}", name)]
+
+
 @with_reading_mount
 def kept_sizes(client: Any, request: dict[str, Any]) -> object:
-    """The files of a subvolume are in the directory that a UUID names. Any other layout is left to the manager."""
+    """Any layout with no or several directories of files is left to the manager."""
 
     def read(subvolume: bytes) -> int | None:
-        names = [name for name in names_in(client, subvolume) if re.fullmatch(rb"[0-9a-f-]{36}", name)]
+        names = file_directories(client, subvolume)
         return size_of(client, os.path.join(subvolume, names[0])) if len(names) == 1 else None
 
     return for_each(request["paths"], read)

@@ -22,8 +22,13 @@ from ..ceph import admin
 from ..runner import Request
 from ..shares.files import child, entries_in, status_of
 from ..shares.previous_versions import snapshot_times
+from ..shares.usage import file_directories
 from ..timestamps import seconds_of
 from .names import FORK_PREFIX, FROM_PRIVATE, TEMPORARY_PREFIX
+
+
+# Unicode does not decompose these letters. search.test.ts checks that the page's lists follow the same rule.
+PLAIN_LETTERS = str.maketrans({**dict(zip("łøđðħıŧ", "loddhit", strict=True)), "æ": "ae", "œ": "oe", "þ": "th"})
 
 
 def folded(text: str) -> str:
@@ -31,7 +36,7 @@ def folded(text: str) -> str:
     if text.isascii():
         return text.lower()
     decomposed = unicodedata.normalize("NFKD", text.translate(FROM_PRIVATE)).casefold()
-    return "".join(one for one in decomposed if not unicodedata.combining(one))
+    return "".join(one for one in decomposed if unicodedata.category(one)[0] != "M").translate(PLAIN_LETTERS)
 
 
 class Search:
@@ -156,6 +161,12 @@ def entries_in_cluster(client: Any, request: Request) -> Iterator[tuple[Copy, by
         is_directory = status is not None and stat.S_ISDIR(status.st_mode)
         return [Copy(snapshot, seconds, directory, status.st_ino)] if is_directory else []
 
+    if request["live"] is None:
+        # A removed share has no client that could search its present files.
+        for name in file_directories(client, os.fsencode(request["root"])):
+            yield from entries_in_cluster(client, {**request, "live": os.fsdecode(name), "bin": ""})
+        return
+    # The empty path stands for all present files.
     if request["bin"] is not None:
         recycle_bin = child(live_directory(request), request["bin"])
         yield from walk(client, request, os.fsencode(request["bin"]), copy_of(None, 0, recycle_bin))

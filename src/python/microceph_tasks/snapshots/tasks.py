@@ -22,9 +22,9 @@ from .guard import Guard, is_open
 from .names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming, ambiguity
 from .need import Need, OutOfTime
 from .pairs import Live, fork_of
-from .paths import names_in, opened, refuse_detour, remove_tree, required, split, status_of, walked
+from .paths import is_directory, names_in, opened, refuse_detour, remove_tree, required, split, status_of, walked
 from .room import Room
-from .space import pool_of, pool_shortage
+from .space import RECYCLE_BIN, pool_of, pool_shortage
 
 MOST_ENTRIES = 5000
 TYPES = {stat.S_IFDIR: "directory", stat.S_IFREG: "file", stat.S_IFLNK: "symlink"}
@@ -176,6 +176,42 @@ class Tasks:
         skipped = {"skipped": guard.skipped, "skippedCount": guard.skipped_count}
         counts = {"files": copy.files, "replaced": copy.replaced, "deleted": guard.deleted}
         return {**counts, "damaged": copy.damaged, **skipped}
+
+    def undelete(self) -> object:
+        """Moves an entry of the recycle bin back, and returns its path. It gets another name if its own is taken."""
+        typed = self._request["recycled"]
+        missing = f"the recycle bin does not contain {typed}; it may have been restored or deleted already"
+        with self._files_in(None) as live, ExitStack() as stack:
+            found = self._naming.find(f"{RECYCLE_BIN}/{typed}", partial(names_in, live)) or []
+            if len(found) < 2:
+                raise Refusal("NOT_FOUND", missing)
+            source = Entry(stack.enter_context(required(live, found[:-1], missing)), found[-1])
+            parent, way = live, list[str]()
+            for folder in found[1:-1]:
+                present = self._spelling_in(parent, folder)
+                if present is None:
+                    create_like(Entry(parent, folder), None, self._temporary, Conversion(self._naming))
+                elif not is_directory(status_of(parent, present)):
+                    break
+                way.append(present or folder)
+                parent = stack.enter_context(opened(parent, way[-1]))
+            beside = self._request["beside"]["directory" if is_directory(source.status()) else "file"]
+            names = (source.name[self._request["prefixLength"] :], beside)
+            name = next((one for one in names if self._spelling_in(parent, one) is None), None)
+            if name is None:
+                raise Refusal("NAME_TAKEN", f"{beside} already exists; try again")
+            fork, fork_name = fork_of(self._naming, source), self._naming.fork_name(name)
+            # The fork moves first, so that the file appears whole.
+            if fork is not None and fork_name is not None:
+                rename(fork, Entry(parent, fork_name))
+            rename(source, Entry(parent, name))
+        return "/".join([*way, name])
+
+    def _spelling_in(self, parent: int, name: str) -> str | None:
+        """The entry that clients reach by a name."""
+        if status_of(parent, name) is not None:
+            return name
+        return next((one for one in os.listdir(parent) if self._naming.key(one) == self._naming.key(name)), None)
 
     @cached_property
     def _conversion(self) -> Conversion:

@@ -79,7 +79,9 @@ export function Shares(): VNode {
                     <>
                       <QuotaUsage name={name} used={used_bytes} quota={quota_bytes} />
                       {recycle_bin?.bytes ? (
-                        <small>{size(recycle_bin.bytes)} in the recycle bin</small>
+                        <small>
+                          {size(recycle_bin.bytes)} in the recycle bin at the last half-hourly check
+                        </small>
                       ) : null}
                     </>
                   ),

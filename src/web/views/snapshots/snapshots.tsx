@@ -129,7 +129,9 @@ function TargetSnapshots({ target }: { readonly target: string }): VNode {
                 <PolicyState policy={list.policy} />
               </div>
               {expirySentences(list).map((text) => (
-                <p key={text} class="quiet">{text}</p>
+                <p key={text} class="quiet">
+                  {text}
+                </p>
               ))}
             </Card>
             <Card title="Snapshots">

@@ -517,5 +517,6 @@ export const excused: Readonly<Partial<Record<PageChange, string>>> = {
   setBackupCredentials: "It needs a backup server; see sftp-faults.test.ts and backup-servers.test.ts.",
   growImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
   removeImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
+  undeleteFile: "It needs a file that an SMB client has deleted; see lost-and-found.test.ts.",
   enableNfs: "No screen makes this call.",
 };

@@ -40,7 +40,8 @@ async function surveyNow(
 ): Promise<Survey | undefined> {
   const call = { deadlineMs: callMs, signal };
   const { objects: unfound, osds, obstacle } = await readUnfound(commandsOf(member), call);
-  if (unfound.length === 0) return known && obstacle !== null && osds.length > 0 ? { ...known, obstacle } : undefined;
+  if (unfound.length === 0)
+    return known && obstacle !== null && osds.length > 0 ? { ...known, obstacle } : undefined;
   const { objects, brokenPools } = await selectContents(commandsOf(member), unfound, call);
   const id = idOf({ objects });
   if (known?.id === id) return { ...known, osds, obstacle, brokenPools };

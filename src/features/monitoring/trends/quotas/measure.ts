@@ -5,6 +5,7 @@ import { z } from "zod";
 import { bucketDetails, bucketStats, qualifiedName } from "#features/access/s3/bucket-stats.ts";
 import { radosgwAdminOf } from "#features/access/s3/radosgw-admin.ts";
 import { measureUploads } from "#features/access/s3/uploads.ts";
+import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { readSharesAndBins } from "#features/storage/share-volumes/readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
@@ -49,8 +50,10 @@ export async function measureShares(
     const change = known
       ? Math.max(Math.abs(known.bytes - bytes), Math.abs(known.binBytes - binBytes))
       : Infinity;
-    if (change >= noticeable * quota)
-      shareFindingEntry.put(document, { path: share.path, bytes, binBytes }, id);
+    if (change < noticeable * quota) continue;
+    shareFindingEntry.put(document, { path: share.path, bytes, binBytes }, id);
+    // The share's list must agree with the incident.
+    if (share.recycleSeconds !== undefined) binSizeEntry.put(document, { bytes: binBytes }, id);
   }
   return readings.includes(undefined) ? null : JSON.stringify(readings);
 }

@@ -8,6 +8,7 @@ const mostFiles = 200;
 export function filesToExplain({ versions }: FoundFiles): ChangeSearch["files"] {
   return versions
     .filter(({ source, path, copy }) => source.startsWith("share:") && path.includes("/") && !copy?.former)
+    .filter(({ kept_in }) => kept_in === undefined)
     .slice(0, mostFiles)
     .map(({ source, path, copy }) => ({
       share: (copy?.renamed_to ?? source).slice("share:".length),

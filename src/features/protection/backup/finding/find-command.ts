@@ -13,11 +13,19 @@ import {
   placeText,
   restorablePath,
   searchEverywhere,
+  undeleteRequest,
 } from "./search-everywhere.ts";
 
-function restoreCommand(version: FileVersion, copy: NonNullable<FileVersion["copy"]>): string {
+function restoreCommand(version: FileVersion): string | null {
+  const { copy, source, kept_in: fs } = version;
+  if (fs !== undefined)
+    return `microceph share create ${shellWord(source.slice("share:".length))} --fs ${fs} --user USER`;
+  if (copy === null) {
+    const request = undeleteRequest(version);
+    return request && `microceph share undelete ${shellWord(request.name)} ${shellWord(request.path)}`;
+  }
   const path = restorablePath(version);
-  const [from, id, item] = [version.source, copy.id, path.replace(/^-/, "./-")].map(shellWord);
+  const [from, id, item] = [source, copy.id, path.replace(/^-/, "./-")].map(shellWord);
   return copy.target === undefined
     ? `microceph snapshot restore ${from} ${id}${path && ` ${item}`}`
     : `microceph backup restore ${from} --from ${copy.target} --backup ${id} ${path ? `--path ${item}` : "--as NAME"}`;
@@ -26,8 +34,8 @@ function restoreCommand(version: FileVersion, copy: NonNullable<FileVersion["cop
 export function versionsText({ versions }: FoundFiles): string {
   const paragraphs = versions.map((one) => {
     const details = `${one.bytes === null ? "folder" : size(one.bytes)}, changed ${utc(one.modified_at)}`;
-    const command = one.copy === null ? "" : `:\n  ${restoreCommand(one, one.copy)}`;
-    return `${one.source}/${one.path} (${details})\n  ${placeText(one, utc)}${command}\n\n`;
+    const command = restoreCommand(one);
+    return `${one.source}/${one.path} (${details})\n  ${placeText(one, utc)}${command === null ? "" : `:\n  ${command}`}\n\n`;
   });
   return paragraphs.join("");
 }
@@ -42,10 +50,7 @@ export function changesText(found: FoundChanges): string {
 }
 
 function summaryText(found: FoundFiles): string {
-  const outcome =
-    found.versions.length === 0
-      ? nothingFoundText(found)
-      : "Each restore command makes a copy, and overwrites nothing.";
+  const outcome = found.versions.length === 0 ? nothingFoundText(found) : "These commands overwrite nothing.";
   return [outcome, ...found.unsearched].map((text) => `${withFullStop(text)}\n`).join("");
 }
 

@@ -32,9 +32,10 @@ export function nothingFoundText({ unsearched }: FoundFiles): string {
 }
 
 /** Where a version is kept. */
-export function placeText({ copy }: FileVersion, timeText: (time: string) => string): string {
-  if (copy === null)
-    return "In the recycle bin. To get it back, open the share and move it out of that folder.";
+export function placeText({ copy, kept_in }: FileVersion, timeText: (time: string) => string): string {
+  if (kept_in !== undefined)
+    return `In a removed share${copy === null ? "" : `, in its snapshot of ${timeText(copy.at)}`}. To reach it, create a share with the same name`;
+  if (copy === null) return "In the recycle bin";
   if (copy.target === undefined) return `In the snapshot of ${timeText(copy.at)}`;
   const origin = copy.former ? ", from a deleted or excluded source, or from another cluster" : "";
   return `In the backup of ${timeText(copy.at)} on ${copy.target}${origin}`;
@@ -43,4 +44,10 @@ export function placeText({ copy }: FileVersion, timeText: (time: string) => str
 /** A request cannot contain a name that is not UTF-8, so this returns that name's folder, which is "" at the top. */
 export function restorablePath({ path }: FileVersion): string {
   return path.replace(/(?:^|\/)[^/]*\ufffd.*/s, "");
+}
+
+/** The request that moves a version out of the recycle bin; null if no request can name the version. */
+export function undeleteRequest(version: FileVersion): { name: string; path: string } | null {
+  const path = restorablePath(version);
+  return path.includes("/") ? { name: version.source.slice("share:".length), path } : null;
 }

@@ -1,9 +1,12 @@
 import { z } from "zod";
 import { runAsAdmin } from "#ceph/command/admin-task.ts";
 import { messageOf } from "#errors/microceph-error.ts";
+import { allKeptFiles } from "#features/access/shares/checks.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { hasName, type KeptFiles } from "#features/storage/share-volumes/kept-files.ts";
 import { backupSnapshotName } from "#features/storage/share-volumes/previous-versions.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import { SearchTurns } from "#features/storage/snapshots/search-turns.ts";
 import {
   clientTime,
@@ -16,6 +19,7 @@ import { targetText } from "#features/storage/snapshots/target.ts";
 import { counted } from "#ids/counted.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
 import { pathsOf } from "#node/runtime-of.ts";
+import { withDeadline } from "#process/deadline.ts";
 import { hostOf, readSecrets, requireDiskOf, useRepository } from "../access.ts";
 import { type Entry, matches } from "../catalog.ts";
 import { dataBackupEndpoints, type FileSearch, type FileVersion, fileSearch } from "../contract.ts";
@@ -35,6 +39,8 @@ const mostFailures = 20;
 const snapshotsPerProgram = 12_000;
 /** How far Ceph's recursive change time of a directory may lag behind a change. */
 const marginSeconds = 120;
+/** A manager that does not answer must not hold back the versions that were already found. */
+const listTimeoutMs = 30_000;
 
 const taskResult = z.array(
   z.object({
@@ -55,6 +61,32 @@ interface StoredCopy {
   readonly entry: Entry;
   readonly host: string;
   readonly snapshot: ListedSnapshot;
+}
+
+/** A share, a file system, or the files of a removed share. */
+interface SearchedFiles extends Pick<FileSource, "fs" | "root"> {
+  readonly source: string;
+  /** Null for a removed share, whose present files are searched too. */
+  readonly live: string | null;
+  readonly bin: string | null;
+}
+
+function searchedFiles({ target, fs, root, live }: FileSource): SearchedFiles {
+  return { source: targetText(target), fs, root, live, bin: target.kind === "share" ? recycleBinName : null };
+}
+
+function keptSource({ name, id }: KeptFiles): string {
+  return `share:${name ?? id}`;
+}
+
+function keptFiles(kept: KeptFiles): SearchedFiles {
+  return {
+    source: keptSource(kept),
+    fs: kept.fs,
+    root: `${sharesDirectory}/${kept.id}`,
+    live: null,
+    bin: null,
+  };
 }
 
 /** One search of the cluster, or of one backup target. What cannot be searched does not stop the rest. */
@@ -88,8 +120,25 @@ class Search {
     if (fs !== undefined && (await hasFileSystem(cluster.deps.cephNode, fs, signal)))
       sources.push(fileSystemSource(fs));
     const selected = sources.filter(({ target }) => matches(targetText(target), pattern));
-    if (selected.length === 0 && !pattern.endsWith("*"))
-      this.unsearched.push(`The cluster has no ${pattern}. To search for several words, put them in quotes.`);
+    await this.#inSources(selected.map(searchedFiles));
+    const isWildcard = pattern.endsWith("*");
+    if (selected.length > 0 && !isWildcard) return;
+    await this.#attempt("files of removed shares", async () => {
+      const list = (stop: AbortSignal): Promise<KeptFiles[]> => allKeptFiles({ ...this.#work, signal: stop });
+      const limit = { deadlineMs: listTimeoutMs, signal };
+      const kept = fs === undefined ? await withDeadline(limit, "listing the removed shares", list) : [];
+      const named = kept.filter(
+        (one) => matches(keptSource(one), pattern) || hasName(one, pattern.slice("share:".length)),
+      );
+      if (named.length === 0 && !isWildcard)
+        this.unsearched.push(
+          `The cluster has no ${pattern}. To search for several words, put them in quotes.`,
+        );
+      await this.#inSources(named.map(keptFiles));
+    });
+  }
+
+  async #inSources(selected: readonly SearchedFiles[]): Promise<void> {
     let done = 0;
     for (const [fs, group] of Map.groupBy(selected, (one) => one.fs)) {
       if (this.isFull) return;
@@ -100,23 +149,25 @@ class Search {
 
   async #inFileSystem(
     fs: string,
-    sources: readonly FileSource[],
+    sources: readonly SearchedFiles[],
     fractionAt: (index: number) => number,
   ): Promise<void> {
     const { cluster, signal } = this.#work;
-    const names = sources.map(({ target }) => targetText(target));
+    const names = sources.map(({ source }) => source);
     const placeOf = (index: number): string => `recycle bin and snapshots of ${names[index]}`;
     let index = 0;
     let isMounted = false;
     let onStatus = this.#progress(placeOf(0), fractionAt(0));
     const onProgress = (message: unknown): void => {
-      const [source, searched] = [names[index], searchedSource.safeParse(message).data];
+      const [files, searched] = [sources[index], searchedSource.safeParse(message).data];
       isMounted = true;
       onStatus(message);
-      if (source === undefined || searched === undefined) return;
+      if (files === undefined || searched === undefined) return;
+      const { source, root, live } = files;
       for (const found of searched.versions) {
         const { snapshot: id, taken } = found;
-        this.#add(source, found, { source, copy: id === null ? null : { id, at: clientTime(taken) } });
+        const copy = id === null ? null : { id, at: clientTime(taken) };
+        this.#add(`${fs} ${root}`, found, { source, copy, ...(live === null && { kept_in: fs }) });
       }
       if (searched.failure !== null) this.#fail(placeOf(index), searched.failure);
       index += 1;
@@ -124,11 +175,7 @@ class Search {
     };
     const request = {
       fs,
-      sources: sources.map(({ target, root, live }) => ({
-        root,
-        live,
-        bin: target.kind === "share" ? recycleBinName : null,
-      })),
+      sources: sources.map(({ root, live, bin }) => ({ root, live, bin })),
       hidden: backupSnapshotName.source,
       text: this.#request.text,
       limit: mostVersions - this.versions.size,
@@ -294,7 +341,11 @@ class Search {
   }
 
   /** The copies arrive newest first, so each version is listed with the newest copy that has it. */
-  #add(sourceId: string, found: Found[number], place: Pick<FileVersion, "source" | "copy">): void {
+  #add(
+    sourceId: string,
+    found: Found[number],
+    place: Pick<FileVersion, "source" | "copy" | "kept_in">,
+  ): void {
     const key = versionKey(sourceId, found);
     const { path, bytes, seconds } = found;
     if (!this.versions.has(key) && !this.isFull)

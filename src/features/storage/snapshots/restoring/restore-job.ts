@@ -32,7 +32,14 @@ import { groupsOf, type KnowsPools } from "../source-pools.ts";
 import { type FileSource, resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
 import { parseTarget, targetTitle } from "../target.ts";
-import { deleteForRoom, enoughOf, isRoomConfirmed, refuseWhileUnclean, roomFor, untilFreed } from "./make-room.ts";
+import {
+  deleteForRoom,
+  enoughOf,
+  isRoomConfirmed,
+  refuseWhileUnclean,
+  roomFor,
+  untilFreed,
+} from "./make-room.ts";
 import { discardFiles, measureFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
 import { discardImage, measureImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
 import { hasLostData, lostObjectsIn, refuseNewLosses } from "./restore-losses.ts";

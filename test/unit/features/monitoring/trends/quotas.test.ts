@@ -6,7 +6,7 @@ import * as admin from "#features/access/s3/radosgw-admin.ts";
 import * as uploads from "#features/access/s3/uploads.ts";
 import { quotaConditions } from "#features/monitoring/trends/quotas/conditions.ts";
 import { watchQuotas } from "#features/monitoring/trends/quotas/watch.ts";
-import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
+import { binSizeEntry, recycledBytes } from "#features/storage/capacity/recycled-space.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import type { Json } from "#ids/json.ts";
 import * as format from "#node/member/formats/member-format.ts";
@@ -187,4 +187,11 @@ it("stores nothing while a member of the previous release may lead", async () =>
   const { store } = office();
   vi.mocked(format.formatOf).mockReturnValue(6);
   expect(await store({ share: 90, bucket: 90 })).toEqual([0, 0]);
+});
+
+it("updates the size of the recycle bin as soon as files are deleted from a full share", async () => {
+  const { member, store } = office(1, { recycleSeconds: 86_400 });
+  await store({ share: 90, bin: 0 });
+  await store({ share: 90, bin: 88 });
+  expect(recycledBytes(member.document.view().services)).toBe(88 * mib);
 });

@@ -1,5 +1,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import * as adminTask from "#ceph/command/admin-task.ts";
+import * as checks from "#features/access/shares/checks.ts";
+import { versionsText } from "#features/protection/backup/finding/find-command.ts";
 import { searchJob } from "#features/protection/backup/finding/search-job.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import * as storedShares from "#features/storage/share-volumes/stored-shares.ts";
@@ -16,6 +18,7 @@ async function office(
   const { work } = await twoDisks();
   const shares = fileSystems.map((fs, at) => ({ name: `s${at}`, fs, path: `/s${at}/files`, users: [] }));
   vi.spyOn(storedShares, "sharesOf").mockReturnValue(shares as unknown as Share[]);
+  vi.spyOn(checks, "allKeptFiles").mockResolvedValue([]);
   vi.spyOn(runtime, "pathsOf").mockReturnValue({} as never);
   const tasks = vi.spyOn(adminTask, "runAsAdmin").mockImplementation(async (_, task) => {
     const { sources = [] } = task.request as { sources?: { root: string }[] };
@@ -42,6 +45,26 @@ describe.skipIf(!isInstalled("restic"))("a search of many shares", () => {
     const { versions, unsearched } = await find();
     expect([new Set(versions.map(({ source }) => source)).size, unsearched]).toEqual([60, []]);
     expect(tasks).toHaveBeenCalledTimes(2);
+  });
+
+  it("includes removed shares, under their name or else their ID, and prints a command for each version", async () => {
+    const path = "MicroCeph Recycle Bin/Zoë A.jpg";
+    const { find } = await office(["a"], (names, task) => {
+      for (const _ of names) task.onProgress?.({ ...found, versions: [{ path, bytes: 1, seconds: 0 }] });
+    });
+    vi.mocked(checks.allKeptFiles).mockResolvedValue([
+      { id: "family-photos.1f", fs: "a", name: "Family Photos" },
+      { id: "old-photos.2e", fs: "b", name: null },
+    ]);
+    expect(versionsText(await find()).match(/microceph .*/g)).toEqual([
+      "microceph share create 'Family Photos' --fs a --user USER",
+      "microceph share create old-photos.2e --fs b --user USER",
+      `microceph share undelete s0 '${path}'`,
+    ]);
+    vi.mocked(checks.allKeptFiles).mockRejectedValue(new Error("no manager"));
+    expect((await find()).unsearched).toEqual([
+      "The files of removed shares could not be searched: no manager",
+    ]);
   });
 
   it("names what cannot be read, crashes the task or cannot be mounted, and searches the rest", async () => {

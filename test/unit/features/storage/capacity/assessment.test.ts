@@ -476,7 +476,9 @@ describe("a full OSD", () => {
     const clean = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
     const pools = clean.pools.map((pool) => ({
       ...pool,
-      groups: pool.groups.map((one, at) => (at < count ? { ...one, state: "active+remapped+backfilling" } : one)),
+      groups: pool.groups.map((one, at) =>
+        at < count ? { ...one, state: "active+remapped+backfilling" } : one,
+      ),
     }));
     const snapshotFractions = new Map(pools.map(({ id }) => [id, 0.25]));
     const { findings } = assess({ ...readingOf({ ...clean, pools }), snapshotFractions }, live, () => null);

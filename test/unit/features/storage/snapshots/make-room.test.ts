@@ -93,10 +93,12 @@ it("deletes the later snapshots, except those that are held or in use", async ()
 it.each([
   ["the restore would still not fit", () => changed.pop()],
   ["Ceph could not free the space", () => Object.assign(world.state, { groupState: "active+degraded" })],
-  ...["backfill_wait", "backfilling", "backfill_wait+backfill_toofull"].map((step): [string, () => unknown] => [
-    `data is moving (${step})`,
-    () => Object.assign(world.state, { groupState: `active+remapped+${step}` }),
-  ]),
+  ...["backfill_wait", "backfilling", "backfill_wait+backfill_toofull"].map(
+    (step): [string, () => unknown] => [
+      `data is moving (${step})`,
+      () => Object.assign(world.state, { groupState: `active+remapped+${step}` }),
+    ],
+  ),
 ])("deletes nothing and names the disk to add if %s", async (_, prepare) => {
   prepare();
   await expect(restore(confirmed)).rejects.toThrow("add one disk of at least");

@@ -640,3 +640,41 @@ describe("browsing", () => {
     });
   });
 });
+
+describe("a move out of the recycle bin", () => {
+  const bin = "MicroCeph Recycle Bin";
+  const undelete = (recycled: string, prefixLength = 0): unknown =>
+    run("undelete", {
+      naming: "mapped",
+      recycled,
+      prefixLength,
+      beside: { file: "Beside.txt", directory: "Beside" },
+    });
+
+  beforeEach(() => {
+    const files = `echo old >Zoë; echo fork >._Zoë; echo older >'Copy #7 of Zoë'`;
+    startOver("old", `mkdir -p '${bin}/My Trip/Day 1'; cd '${bin}/My Trip/Day 1'; ${files}`);
+  });
+
+  it("creates the missing folders, takes the fork along, and does not act twice", () => {
+    shell("mkdir 'live/MY TRIP'");
+    expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "MY TRIP/Day 1/Zoë" });
+    expect(undelete("My Trip/Day 1/Zoë")).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(contents().slice(0, 2)).toEqual(["MY TRIP/Day 1/._Zoë:fork", "MY TRIP/Day 1/Zoë:old"]);
+  });
+
+  it("drops the prefix of a copy, and replaces no file, even one in another case", () => {
+    expect(undelete("My Trip/Day 1/Copy #7 of Zoë", 11)).toEqual({ result: "My Trip/Day 1/Zoë" });
+    shell("cd live/My*/Day*; mv Zoë ZOË");
+    expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "My Trip/Day 1/Beside.txt" });
+    expect(shell("cd live/My*/Day*; cat ZOË Beside.txt ._Beside.txt")).toBe("older\nold\nfork");
+  });
+
+  it("follows no symbolic link, and never moves the bin itself", () => {
+    shell(`ln -s ../outside 'live/My Trip'; ln -s ../../outside 'live/${bin}/link'`);
+    expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "Zoë" });
+    for (const path of ["link/file", "", "..\\Zoë"])
+      expect(undelete(path), path).toMatchObject({ error: { code: "NOT_FOUND" } });
+    expect(shell("ls outside")).toBe("file");
+  });
+});
