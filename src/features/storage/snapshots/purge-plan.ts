@@ -128,12 +128,13 @@ export async function planPurge(
       const snapshots = names.filter((name) => isSpared(cluster, target, name) === spared);
       return snapshots.length === 0 ? [] : { target: targetText(target), snapshots };
     });
+  const delay = await spaceDelayOf(cluster, ceph, sources, signal);
   return {
     removed: select(false),
     spared: select(true),
     ...heldAmong(cluster, select(true)),
-    waits_for_copies: false,
-    ...(await spaceDelayOf(cluster, ceph, sources, signal)),
+    ...delay,
+    waits_for_copies: delay.waits_for_copies ?? false,
   };
 }
 
