@@ -53,7 +53,7 @@ const steps = {
       ? freeSpace(place)
       : say`${freeSpace(place)}, or add a larger backup target. To keep fewer backups instead, ${worded(
           say`${mayRun("confirmKeep", { name: place.name, keep: "RULE" })}. To delete the backups of a deleted or excluded source, ${mayRun("forgetBackups", { name: place.name })}`,
-          say`use “How many to keep” on the target's card`,
+          say`use ${"“How many to keep”"} on the target's card`,
         )}`,
   "no-space-for-lock": (place) =>
     say`${freeSpace(place)}. Until then, the cluster cannot even delete old backups, because a deletion needs a few MiB`,
