@@ -9,6 +9,18 @@ const examples: Readonly<Record<ChannelKind, string>> = {
   mail: "smtp://USER:PASSWORD@HOST:587 or smtps://USER:PASSWORD@HOST",
 };
 
+/** Like `checkDestination`, for what the owner types. A stored mail channel may have only a user or only a password. */
+export function checkNewDestination(destination: Destination): void {
+  checkDestination(destination);
+  const url = new URL(destination.url);
+  if (destination.kind === "mail" && (url.username === "") !== (url.password === "")) {
+    const [given, missing] = url.username === "" ? ["password", "user"] : ["user", "password"];
+    throw new MicrocephError("USAGE", `the mail server's ${given} needs a ${missing}; give both or neither`, {
+      field: missing,
+    });
+  }
+}
+
 /** Throws USAGE with a message that never quotes the URL, which is a secret. */
 export function checkDestination({ kind, url: text, to, from }: Destination): void {
   const refuse = (reason: string): never => {
@@ -27,12 +39,6 @@ export function checkDestination({ kind, url: text, to, from }: Destination): vo
     credentialsOf(url);
   } catch {
     refuse(`has an invalid user or password (${encodingHint})`);
-  }
-  if (kind === "mail" && (url.username === "") !== (url.password === "")) {
-    const [given, missing] = url.username === "" ? ["password", "user"] : ["user", "password"];
-    throw new MicrocephError("USAGE", `the mail server's ${given} needs a ${missing}; give both or neither`, {
-      field: missing,
-    });
   }
   if (kind === "ntfy" && !/\/[\w-]{1,64}$/.test(url.pathname)) refuse("does not end with a topic");
   if (kind === "gotify" && !(url.pathname.endsWith("/message") && url.searchParams.get("token"))) {

@@ -2,7 +2,7 @@ import type { Feature } from "#node/feature.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { channelsIn } from "./channels.ts";
 import { alertEndpoints } from "./contract.ts";
-import { checkDestination } from "./destination.ts";
+import { checkDestination, checkNewDestination } from "./destination.ts";
 import { destinationSecrets } from "./destination-secrets.ts";
 import { Alerts } from "./member-alerts.ts";
 import { savedChannels } from "./saved-channels.ts";
@@ -22,7 +22,10 @@ export const feature: Feature<typeof alertEndpoints> = {
   conditions: (node) => node.resident(Alerts).current?.admin.conditions() ?? [],
   handlers: {
     alertChannels: (_, { daemon }) => alertsOf(daemon).admin.status(),
-    addAlertChannel: ({ name, ...destination }, { daemon }) => alertsOf(daemon).admin.add(name, destination),
+    addAlertChannel: ({ name, ...destination }, { daemon }) => {
+      checkNewDestination(destination);
+      return alertsOf(daemon).admin.add(name, destination);
+    },
     removeAlertChannel: ({ name }, { daemon }) => {
       alertsOf(daemon).admin.remove(name);
       return { name };

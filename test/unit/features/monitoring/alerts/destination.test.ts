@@ -1,6 +1,10 @@
 import { expect, it } from "vitest";
 import { type Destination, destination } from "#features/monitoring/alerts/contract.ts";
-import { checkDestination, publicTarget } from "#features/monitoring/alerts/destination.ts";
+import {
+  checkDestination,
+  checkNewDestination,
+  publicTarget,
+} from "#features/monitoring/alerts/destination.ts";
 
 const to = "me@example.org";
 
@@ -30,8 +34,12 @@ it.each<[Destination, string]>([
   [{ kind: "mail", url: "smtp://me@host.example", to }, "user needs a password"],
   [{ kind: "webhook", url: "https://host.example/s3cret", to }, "only a mail channel"],
 ])("refuses %j without quoting it", (given, reason) => {
-  expect(() => checkDestination(given)).toThrow(reason);
-  expect(() => checkDestination(given)).not.toThrow("s3cret");
+  expect(() => checkNewDestination(given)).toThrow(reason);
+  expect(() => checkNewDestination(given)).not.toThrow("s3cret");
+});
+
+it("accepts a stored mail channel that has only a user", () => {
+  expect(() => checkDestination({ kind: "mail", url: "smtp://me@host.example", to })).not.toThrow();
 });
 
 it.each(["me", "a@example.org, b@example.org", "a@example.org\r\nBcc: b@example.org"])(
