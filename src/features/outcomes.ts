@@ -89,7 +89,9 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       return kind !== "failed" && unchanged("The work has already ended.");
     },
   },
-  raiseFullRatio: { says: ({ until }) => `You can delete data until ${until}.` },
+  raiseFullRatio: {
+    says: ({ until }) => `You can delete data until ${until.slice(0, 16).replace("T", " ")} UTC.`,
+  },
   restoreFullRatio: {
     says: () => "Restored the reserve.",
     unless: (result) => !result.changed && unchanged("The reserve is not in use."),
@@ -371,13 +373,15 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   verifyBackup: { says: (_, { name }) => `The backups in ${name} have passed the check.` },
   restoreBackup: {
     says: ({ restored }) => `Restored ${restored.map(({ to }) => to).join(", ")}.`,
-    unless: ({ restored, skipped, access = [], unchanged: isSame }) => {
-      if (restored.length > 0) return undefined;
+    unless: ({ restored, skipped, access = [], is_incomplete: isIncomplete }) => {
+      const places = restored.map(({ to }) => to).join(", ");
+      if (restored.length > 0)
+        return isIncomplete && partial(`Restored ${places}, but not everything that you asked for.`);
       const reason = skipped[0]?.reason ?? "the cluster lacks nothing that the backup has";
       if (access.length > 0) return partial(`No data was restored: ${reason}.`);
-      return isSame
-        ? unchanged(`Nothing was restored: ${reason}.`)
-        : failed("RESTORE_REFUSED", `nothing was restored: ${reason}`);
+      return isIncomplete
+        ? failed("RESTORE_REFUSED", `nothing was restored: ${reason}`)
+        : unchanged(`Nothing was restored: ${reason}.`);
     },
   },
 };

@@ -13,7 +13,24 @@ it.each<[string, unknown, OutcomeKind, string]>([
   ["disk.adopt", { report: [] }, "unchanged", "no unused disk"],
   ["cluster.maintenance", { done: false, steps: refusedStep }, "failed", "not safe"],
   ["cluster.maintenance", { done: true, steps: refusedStep }, "changed", ""],
-  ["backup.restore", { restored: [], skipped: exists }, "failed", "nothing was restored: the image exists"],
+  [
+    "backup.restore",
+    { restored: [], skipped: exists, is_incomplete: true },
+    "failed",
+    "nothing was restored: the image exists",
+  ],
+  [
+    "backup.restore",
+    { restored: [], skipped: exists },
+    "unchanged",
+    "Nothing was restored: the image exists",
+  ],
+  [
+    "backup.restore",
+    { restored: [{ to: "share:Été" }], skipped: exists, is_incomplete: true },
+    "partial",
+    "but not everything",
+  ],
   ["backup.restore", { restored: [], skipped: exists, access: [{}] }, "partial", "No data was restored"],
 ])("finds the outcome of a job %s that has succeeded with %j", (kind, result, expected, text) => {
   expect(outcomeOfJob({ kind, state: "success", result, error: null })).toMatchObject({

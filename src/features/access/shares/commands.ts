@@ -132,7 +132,7 @@ export const commands: CliCommand[] = [
     .argument("[folder]", "folder within the share (default: the whole share)")
     .run(({ client, print }, name, path) => print(client.shareUsage({ name, path }), usageText)),
 
-  command("share set", "Change a share; if anybody loses access, the share's SMB clients have to reconnect")
+  command("share set", "Change a share; the SMB clients of users whose rights change have to reconnect")
     .argument("<name>", "share to change")
     .preset("--user <name>", "give this user or @group read-write access; repeatable", collect, [])
     .preset("--read-only <name>", "give this user or @group read-only access; repeatable", collect, [])

@@ -7,7 +7,7 @@ import { checkStop } from "#features/cluster/permits/facts.ts";
 import { type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
 import { Permit } from "#features/cluster/permits/permit.ts";
 import { restartDelays } from "#features/cluster/services/restart-delays.ts";
-import { defineJob, type MemberWork } from "#node/define-job.ts";
+import { begunMemory, defineJob, type MemberWork } from "#node/define-job.ts";
 import type { Handler } from "#node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
 import { isMaintained, type Maintained, maintainedOf } from "#node/member/maintained.ts";
@@ -69,13 +69,16 @@ export const maintenanceJob = defineJob({
   kind: "cluster.maintenance",
   request: maintenanceParams.extend(maintenanceRequest.shape),
   result: maintenanceEndpoints.maintenance.result,
+  memory: begunMemory,
   needs: "member",
   topic: ({ dry_run, check_only }) => (dry_run || check_only ? null : {}),
   run: async (request, tools): Promise<MaintenanceReport> => {
     const member = requestedMember(request, tools.cluster);
     const work = maintenanceOf(member, tools);
     const enter = request.status === "maintenance";
-    const wasMaintained = isMaintained(tools.cluster, member.handle);
+    // A job that resumes may have ended the maintenance itself.
+    const wasMaintained = tools.isResumed || isMaintained(tools.cluster, member.handle);
+    if (!enter && wasMaintained) tools.remember({ begun: true });
     const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>
       check ? !request.ignore_check : !request.check_only,
     );

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, time, unchangedFlag } from "#api/contract/shape.ts";
+import { flag, type Shape, time } from "#api/contract/shape.ts";
 import { fileList, listedDirectory } from "#features/storage/snapshots/contract.ts";
 import { keepRule } from "./saving/keep-rule.ts";
 
@@ -314,7 +314,12 @@ const restoreResult = z.object({
   ),
   /** Who has got access through the restored users, shares and directories. The jobs of earlier versions lack it. */
   access: z.array(z.object({ source: z.string(), text: z.string() })).optional(),
-  unchanged: unchangedFlag,
+  is_incomplete: z
+    .literal(true)
+    .optional()
+    .describe(
+      "set if a source that the request names was skipped, or a restored copy lacks unreadable files",
+    ),
 });
 export type RestoreResult = Shape<typeof restoreResult>;
 

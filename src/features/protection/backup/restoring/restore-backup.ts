@@ -10,7 +10,7 @@ import { recordRestore } from "#features/storage/snapshots/mass-changes/holding.
 import { formatBytes } from "#ids/byte-size.ts";
 import type { CephWork, Remembers } from "#node/define-job.ts";
 import { localTimeText } from "#process/time-zone.ts";
-import { type Catalog, currentSnapshotId, type Entry, withCurrentIds } from "../catalog.ts";
+import { type Catalog, currentSnapshotId, type Entry, matches, withCurrentIds } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "../contract.ts";
 import { keyOf, storedCopies } from "../history.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
@@ -223,9 +223,14 @@ export async function restoreBackup(
   const { at } = older ?? catalog;
   const { restored, access } = progress;
   // Whoever names data wants that data. A restore of everything, or of settings, only adds what is missing.
-  const namesData = requested.sources.some((source) => !source.endsWith("*")) && data.length > 0;
-  const isUnchanged = restored.length === 0 && access.length === 0 && !namesData;
-  return { id, at, omissions, restored, skipped, access, ...(isUnchanged && { unchanged: true }) };
+  const isNamed = ({ source }: Entry): boolean =>
+    source !== "cluster" && selection.sources.some((one) => !one.endsWith("*") && matches(source, one));
+  const isIncomplete =
+    data.some(
+      ({ source, entry }) => entry && isNamed(entry) && !restored.some((one) => one.source === source),
+    ) ||
+    (selection.path === undefined && incompleteCopies(copies).length > 0);
+  return { id, at, omissions, restored, skipped, access, ...(isIncomplete && { is_incomplete: true }) };
 }
 
 /** The end of an error message. A repeated restore skips these users and shares, so it would not mention them. */

@@ -89,7 +89,7 @@ it.each<[string, ChangeName, JobState, string, string]>([
   [
     "a restore of nothing",
     "restoreBackup",
-    succeeded({ restored: [], skipped: [{ reason: "it exists" }] }),
+    succeeded({ restored: [], skipped: [{ reason: "it exists" }], is_incomplete: true }),
     "failed",
     "failed",
   ],

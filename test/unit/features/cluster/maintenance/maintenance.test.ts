@@ -90,7 +90,12 @@ const cluster = {
   wake: () => undefined,
 };
 const daemon = { cluster, settled: async () => undefined, now: Date.now } as unknown as Daemon;
-const tools = { signal: new AbortController().signal, report: () => undefined } as unknown as JobTools;
+const tools = {
+  signal: new AbortController().signal,
+  report: () => undefined,
+  memory: null,
+  remember: () => undefined,
+} as unknown as JobTools;
 
 async function ask(node: string, status: string, said: object): Promise<MaintenanceReport> {
   const options = { set_noout: false, stop_osds: false, force: false, dry_run: false };
