@@ -2,12 +2,13 @@
 
 import json
 import os
+import signal
 import sys
 import time
 from collections import Counter
 from collections.abc import Iterator
 
-from microceph_tasks.backup import fuse
+from microceph_tasks.backup import fuse, snapshot_mount
 from microceph_tasks.backup.snapshot_mount import SnapshotMount
 from microceph_tasks.ceph.libcephfs import Status
 
@@ -32,12 +33,24 @@ class Snapshot:
             raise OSError(108, "the client was evicted")
         return 0
 
+    def close(self) -> None:
+        pass
+
+
+class StoppedMount(SnapshotMount):
+    def start(self, *_: object) -> None:
+        os.kill(os.getpid(), signal.SIGTERM)
+
 
 class CountingMount(SnapshotMount):
     def answer(self, operation: int, node: int, body: bytes) -> bytes | int:
         requests[operation] += 1
         return super().answer(operation, node, body)
 
+
+if sys.argv[2:] == ["stop"]:
+    snapshot_mount.Session, snapshot_mount.SnapshotMount = Snapshot, StoppedMount
+    sys.exit(snapshot_mount.serve({}))
 
 mount = CountingMount(Snapshot())
 mount.start(2, print)

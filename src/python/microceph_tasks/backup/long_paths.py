@@ -43,5 +43,6 @@ def restore_paths(request: Request, paths: list[str], target: str, descriptor: i
             finish(start([*restore, f"{request['snapshot']}:{directory}", *options], pass_fds=[opened]))
         # The last run restores the directory's own attributes, and leaves its contents alone.
         contents = f"{literal(directory)}/*"
-        includes += [f"--include={literal(directory)}", f"--include=!{contents}"] if paths else [f"--exclude={contents}"]
+        only_directory = [f"--include={literal(directory)}", f"--include=!{contents}"]
+        includes += only_directory if paths else [f"--exclude={contents}"]
     restore_with_owners(request, [*restore, request["snapshot"], *includes], target, descriptor)

@@ -190,17 +190,18 @@ def serve(_request: Request) -> None:
     session = Session()
     try:
         mount = SnapshotMount(session)
-        failures: list[Exception] = []
+        failures: list[Exception | None] = []
 
-        def stop(error: Exception) -> None:
+        def stop(error: Exception | None) -> None:
             failures.append(error)
             mount.abort()
             mount.ended.set()
 
-        signal.signal(signal.SIGTERM, lambda *_: stop(OSError("the mount was stopped")))
+        # SIGTERM is no failure. It replaces the unmount if restic's ssh, which outlives restic, keeps the mount busy.
+        signal.signal(signal.SIGTERM, lambda *_: stop(None))
         mount.start(THREADS, stop)
         mount.ended.wait()
-        if failures:
+        if failures and failures[0] is not None:
             raise failures[0]
     finally:
         session.close()
