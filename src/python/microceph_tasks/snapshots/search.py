@@ -26,7 +26,6 @@ from ..shares.usage import file_directories
 from ..timestamps import seconds_of
 from .names import FORK_PREFIX, FROM_PRIVATE, TEMPORARY_PREFIX
 
-
 # Unicode does not decompose these letters. search.test.ts checks that the page's lists follow the same rule.
 PLAIN_LETTERS = str.maketrans({**dict(zip("łøđðħıŧ", "loddhit", strict=True)), "æ": "ae", "œ": "oe", "þ": "th"})
 

@@ -197,13 +197,21 @@ class Tasks:
                 parent = stack.enter_context(opened(parent, way[-1]))
             beside = self._request["beside"]["directory" if is_directory(source.status()) else "file"]
             names = (source.name[self._request["prefixLength"] :], beside)
-            name = next((one for one in names if self._spelling_in(parent, one) is None), None)
+            fork = fork_of(self._naming, source)
+
+            def is_free(name: str) -> bool:
+                needed = [name, fork and self._naming.fork_name(name)]
+                return all(self._spelling_in(parent, one) is None for one in needed if isinstance(one, str))
+
+            name = next(filter(is_free, names), None)
             if name is None:
                 raise Refusal("NAME_TAKEN", f"{beside} already exists; try again")
-            fork, fork_name = fork_of(self._naming, source), self._naming.fork_name(name)
-            # The fork moves first, so that the file appears whole.
+            fork_name = self._naming.fork_name(name)
+            # The fork moves first, so that the file appears whole. A client may have taken a name during the listing.
             if fork is not None and fork_name is not None:
+                self._refuse_taken(parent, fork_name)
                 rename(fork, Entry(parent, fork_name))
+            self._refuse_taken(parent, name)
             rename(source, Entry(parent, name))
         return "/".join([*way, name])
 

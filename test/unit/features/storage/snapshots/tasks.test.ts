@@ -670,6 +670,12 @@ describe("a move out of the recycle bin", () => {
     expect(shell("cd live/My*/Day*; cat ZOË Beside.txt ._Beside.txt")).toBe("older\nold\nfork");
   });
 
+  it("replaces no resource fork", () => {
+    shell("mkdir -p 'live/My Trip/Day 1'; echo other >'live/My Trip/Day 1/._Zoë'");
+    expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "My Trip/Day 1/Beside.txt" });
+    expect(shell("cd live/My*/Day*; cat ._Zoë ._Beside.txt")).toBe("other\nfork");
+  });
+
   it("follows no symbolic link, and never moves the bin itself", () => {
     shell(`ln -s ../outside 'live/My Trip'; ln -s ../../outside 'live/${bin}/link'`);
     expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "Zoë" });
