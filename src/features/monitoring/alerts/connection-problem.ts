@@ -21,7 +21,7 @@ const problems: Readonly<Record<string, string>> = {
 export function connectionProblem(error: Error & { readonly code?: string | undefined }): string {
   const text = messageOf(error).replace(/\s+/g, " ");
   if (/self.signed certificate|unable to (?:verify the first|get local issuer) certificate/.test(text))
-    return "the server's certificate is self-signed or from a private CA; copy it to /usr/local/share/ca-certificates/NAME.crt on every node, and run update-ca-certificates";
+    return "the server's certificate is self-signed or from a private CA; copy it to /usr/local/share/ca-certificates/NAME.crt on every node, run update-ca-certificates, and restart microcephd there";
   if (text.includes("does not match certificate"))
     return "the server's certificate is for another name; use the host name that the certificate lists";
   if (text.includes("certificate has expired")) return "the server's certificate has expired; renew it";

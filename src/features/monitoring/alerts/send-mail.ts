@@ -25,8 +25,8 @@ export async function sendMail(
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const port = Number(url.port) || (secure ? 465 : auth === null ? 25 : 587);
   const failed = (error: unknown): Delivery => {
-    const reason = signal.aborted ? silentServer : reasonOf(error as NodemailerError);
-    const safe = auth?.pass ? withoutPassword(reason, auth.pass) : reason;
+    const hide = (text: string): string => (auth?.pass ? withoutPassword(text, auth.pass) : text);
+    const safe = signal.aborted ? silentServer : reasonOf(error as NodemailerError, hide);
     return { outcome: "failed", error: `cannot send mail through ${url.host}: ${safe}`.slice(0, 400) };
   };
   // The greeting needs the connection's own address.
@@ -95,11 +95,12 @@ function withoutPassword(text: string, password: string): string {
   return text.replace(/[A-Za-z0-9+/]{4,}=*/g, hide).replaceAll(password, "***");
 }
 
-function reasonOf(error: NodemailerError): string {
+/** `hide` must see the whole answer, because it would not recognise a part of the password. */
+function reasonOf(error: NodemailerError, hide: (text: string) => string): string {
   const { code, command, response, responseCode = 0 } = error;
-  if (response === undefined) return connectionProblem(error);
+  if (response === undefined) return hide(connectionProblem(error));
   const quoting = (cause: string, remedy: string): string =>
-    `${cause} (${response.replace(/\s+/g, " ").slice(0, 150)}); ${remedy}`;
+    `${cause} (${hide(response).replace(/\s+/g, " ").slice(0, 150)}); ${remedy}`;
   // RFC 3463 has the codes X.2.2 for a full mailbox and X.3.1 for a full server.
   if ([452, 552].includes(responseCode) || /^\d+[ -][45]\.(?:2\.2|3\.1) /.test(response))
     return quoting("the server or the mailbox is full", "free some space there");
@@ -108,7 +109,10 @@ function reasonOf(error: NodemailerError): string {
   if (command === "STARTTLS")
     return "the server does not offer TLS, so the password was not sent; use a port that has TLS, such as 587 or 465";
   if (code === "EAUTH")
-    return quoting("the server refused the login", "add the channel again with the right user and password");
+    return quoting(
+      "the server refused the login",
+      "remove the channel, and add it again with the right user and password",
+    );
   if (code === "EENVELOPE")
     return quoting(
       "the server refused the sender or the recipient",
