@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
 import {
   readSecrets,
@@ -96,7 +96,12 @@ async function replaceCredentials(
     const fault = faultIn(error);
     if (changed && fault !== undefined)
       changeState(cluster, id, () => ({ unreachable: messageOf(error), unreachableFault: fault }));
-    throw error;
+    if (!changed || !isMicrocephError(error)) throw error;
+    throw new MicrocephError(error.code, `${name} now trusts the new host key, but ${error.message}`, {
+      ...error.ownAdvice,
+      cause: error,
+      data: error.data,
+    });
   }
 }
 

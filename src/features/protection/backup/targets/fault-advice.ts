@@ -45,7 +45,10 @@ const steps = {
     name === undefined
       ? say`check the address, and that the backups are still on the server`
       : say`put the backups back in their place on the server. If they are lost, ${worded(
-          say`create a new repository: ${mayRun("addBackupTargetAgain", { name, kind, url })}`,
+          // No repository is created at an ambiguous address.
+          readingsOf(url) === null
+            ? say`create a new repository: ${mayRun("addBackupTargetAgain", { name, kind, url })}`
+            : say`${mayRun("removeBackupTarget", { name })}, and add the target again`,
           say`remove the backup target, and add it again`,
         )}`,
   full: (place) =>

@@ -158,7 +158,11 @@ function planFor(
  * Throws USAGE, NAME_TAKEN, MISSING_PROGRAM, BACKUP_PASSPHRASE_WRONG, BACKUP_TARGET_UNREACHABLE, BACKUP_TARGET_FULL.
  */
 export async function addTarget(
-  { name, url, ...given }: Credentials & { readonly name: string; readonly url: string },
+  {
+    name,
+    url,
+    ...given
+  }: Credentials & Pick<Secrets, "host_keys"> & { readonly name: string; readonly url: string },
   call: Pick<Call, "cluster" | "ceph" | "daemon" | "signal">,
 ): Promise<BackupTarget & { created: boolean }> {
   const { cluster, daemon } = call;
@@ -176,7 +180,7 @@ export async function addTarget(
   const { created, repositoryId, snapshots, state, secrets } = await openOrCreate(
     call,
     { ...location, name: server?.name },
-    { ...(await withSshKey(call, location, given)), host_keys: hostKeys },
+    { ...(await withSshKey(call, location, given)), host_keys: hostKeys ?? given.host_keys },
   );
   const runner = location.kind === "directory" ? cluster.self : await chooseRunner(cluster, call.signal);
   const before = sameTarget(cluster, name, location);
