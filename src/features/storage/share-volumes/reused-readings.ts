@@ -1,11 +1,16 @@
 // The metadata server writes each task's session to the disks, so an open page would keep them awake. The manager's
 // session stays open, and it reports the total of all shares with one command (docs/design/shares.md#usage-and-quotas).
+import { z } from "zod";
+import { readPoolWrites } from "#ceph/command/pool-writes.ts";
+import { query } from "#ceph/command/schemas.ts";
 import { fewShares, type Reading, type ReadingCall, type ReadingNode, readShares } from "./readings.ts";
 import type { Share } from "./share-schema.ts";
 import { readSharesTotal } from "./subvolumes.ts";
 
 /** The command waits in the queue of all Ceph commands. After this time, the task is the quicker way. */
 const totalTimeoutMs = 1_000;
+
+const fileSystems = z.array(z.object({ name: z.string(), data_pool_ids: z.array(z.int()) }));
 
 export interface DatedReadings {
   readonly readings: readonly Reading[];
@@ -15,7 +20,7 @@ export interface DatedReadings {
 
 const lastReadings = new WeakMap<ReadingNode, Required<DatedReadings> & { readonly totals: string }>();
 
-/** Like `readShares`, but it reuses this node's last reading of the same shares while their total is the same. */
+/** Like `readShares`, but it reuses this node's last reading of the same shares while their total and the writes to their pools are the same. */
 export async function readSharesIfChanged(
   node: ReadingNode,
   shares: readonly Share[],
@@ -38,11 +43,15 @@ async function totalsOf(
   reading: ReadingCall,
 ): Promise<string | null> {
   if (commands === null) return null;
-  const names = [...new Set(shares.map(({ fs }) => fs))];
   const call = { ...reading, deadlineMs: totalTimeoutMs };
+  const read = async (): Promise<string> => {
+    const all = await query(commands, ["fs", "ls"], fileSystems, call);
+    const used = all.filter(({ name }) => shares.some(({ fs }) => fs === name));
+    // A move from one share to another leaves the total as it was.
+    const writes = (await readPoolWrites(commands, call))(used.flatMap((one) => one.data_pool_ids));
+    const totals = await Promise.all(used.map(({ name }) => readSharesTotal(commands, name, call)));
+    return JSON.stringify([writes, totals, shares.map(({ fs, path }) => [fs, path])]);
+  };
   // Any error: the shares are then read again, and that reading reports its own failure.
-  return Promise.all(names.map((fs) => readSharesTotal(commands, fs, call))).then(
-    (totals) => JSON.stringify([totals, shares.map(({ fs, path }) => [fs, path])]),
-    () => null,
-  );
+  return read().catch(() => null);
 }

@@ -1,8 +1,7 @@
 // The leader measures quotas only after something was written, because a measurement itself writes to the disks
 // (docs/design/shares.md#usage-and-quotas).
 
-import { z } from "zod";
-import { query } from "#ceph/command/schemas.ts";
+import { readPoolWrites } from "#ceph/command/pool-writes.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { hasGateway, isAdminBlocked } from "#features/access/s3/radosgw-admin.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
@@ -19,19 +18,6 @@ import { bucketFindingEntry, shareFindingEntry } from "./findings.ts";
 import { measureBuckets, measureShares, removeOtherFindings } from "./measure.ts";
 
 const intervalMs = 60_000;
-
-const poolStats = z.object({
-  pool_stats: z.array(z.object({ poolid: z.int(), stat_sum: z.object({ num_write: z.number() }) })),
-});
-
-/** Returns a function that counts the writes to some pools so far. */
-async function readWrites(member: MemberContext, signal: AbortSignal): Promise<(pools: number[]) => number> {
-  const { pool_stats: stats } = await query(commandsOf(member), ["pg", "dump", "pools"], poolStats, {
-    signal,
-  });
-  return (pools) =>
-    stats.reduce((sum, one) => sum + (pools.includes(one.poolid) ? one.stat_sum.num_write : 0), 0);
-}
 
 /** Runs `check` on the leader, at most once a minute. While Ceph rests, it runs only until it returns true. */
 function onLeader(
@@ -68,7 +54,7 @@ function shareCheck(member: MemberContext): (signal: AbortSignal) => Promise<boo
     if (shares.length === 0) return true;
     const all = await fileSystemsOf(commandsOf(member), { signal });
     const used = all.filter(({ name }) => shares.some(({ fs }) => fs === name));
-    const writesTo = await readWrites(member, signal);
+    const writesTo = await readPoolWrites(commandsOf(member), { signal });
     const { services } = document.view();
     const quotas = shares.map((one) => [
       one.path,
@@ -101,7 +87,7 @@ function bucketCheck(member: MemberContext): (signal: AbortSignal) => Promise<bo
     if (specOf(member, s3Kind) === null) removeOtherFindings(member, bucketFindingEntry, []);
     const { pools } = member.cephView.maps;
     if (!hasGateway(member) || isAdminBlocked(pools)) return true;
-    const writesTo = await readWrites(member, signal);
+    const writesTo = await readPoolWrites(commandsOf(member), { signal });
     const named = (part: string): number[] =>
       pools.flatMap(({ id, name }) => (name.includes(part) ? id : []));
     const [settings, contents] = [writesTo(named(".rgw.meta")), writesTo(named(".buckets."))];

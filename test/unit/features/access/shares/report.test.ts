@@ -18,7 +18,12 @@ function office(count: number) {
     sampleShare({ name: `share${1000 + at}`, fs: at < count - 1 ? "shares" : "archive" }),
   );
   const services = { ...servicesWith(...shares), [accountEntry.keyOf("alice")]: alice };
-  const run = vi.fn(async () => ({ path: shares[0]?.path, bytes_used: 7, mtime: "2026-03-04 10:30:00" }));
+  const ceph = { bytes: 7, writes: 0 };
+  const run = vi.fn(async ([first, second]: string[]) => {
+    if (first === "pg") return { pool_stats: [{ poolid: 2, stat_sum: { num_write: ceph.writes } }] };
+    if (second === "ls") return ["shares", "archive"].map((name) => ({ name, data_pool_ids: [2] }));
+    return { path: shares[0]?.path, bytes_used: ceph.bytes, mtime: "2026-03-04 10:30:00" };
+  });
   const task = vi.spyOn(adminTask, "runAsAdmin").mockImplementation(async (_, { request }) => {
     const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
     const readable = paths.filter((path) => path !== shares[2]?.path);
@@ -42,7 +47,7 @@ function office(count: number) {
       cephNode: { kinds: new KindRegistry([]), commands: { run }, deps: { paths: {} } },
     },
   });
-  return { member, run, task, accountReads: vi.spyOn(accountEntry, "all") };
+  return { member, ceph, run, task, accountReads: vi.spyOn(accountEntry, "all") };
 }
 
 it.each([6, 360])(
@@ -50,7 +55,7 @@ it.each([6, 360])(
   async (count) => {
     const { member, run, task, accountReads } = office(count);
     const rows = await listShares(member);
-    expect([run, task, accountReads].map(({ mock }) => mock.calls.length)).toEqual([2, 2, 1]);
+    expect([run, task, accountReads].map(({ mock }) => mock.calls.length)).toEqual([4, 2, 1]);
     expect(rows).toHaveLength(count);
     expect(rows.slice(0, 4)).toMatchObject([
       { used_bytes: 7, endpoints: [{ problem: null }] },
@@ -96,7 +101,7 @@ it("serves simultaneous requests with one reading, and a later request with a ne
 });
 
 it("starts no task while the total of the shares is the same, and reports when it read the sizes", async () => {
-  const { member, run, task } = office(6);
+  const { member, ceph, run, task } = office(6);
   task.mockImplementation(async (_, { request }) => {
     const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
     return Object.fromEntries(paths.map((path) => [path, { usedBytes: task.mock.calls.length }]));
@@ -105,12 +110,14 @@ it("starts no task while the total of the shares is the same, and reports when i
     (await listShares(member)).map(({ used_bytes, used_at }) => [used_bytes, used_at])[0];
   expect(await list()).toEqual([1, undefined]);
   expect(await list()).toEqual([1, expect.stringMatching(/Z$/)]);
-  run.mockResolvedValueOnce({ path: "", bytes_used: 8, mtime: "2026-03-04 10:30:00" });
+  ceph.bytes += 1;
   expect(await list()).toEqual([3, undefined]);
+  ceph.writes += 1;
+  expect(await list()).toEqual([5, undefined]);
   run.mockRejectedValue(new MicrocephError("DEADLINE_EXCEEDED", "timed out"));
   expect([await list(), await list()]).toEqual([
-    [5, undefined],
     [7, undefined],
+    [9, undefined],
   ]);
 });
 
