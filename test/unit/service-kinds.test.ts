@@ -19,6 +19,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "control/services/virtual-addresses.ts": "a key of the local store keeps its released name",
   "errors/codes.ts": "it lists the error codes of all features",
   "features/list.ts": "it lists all features",
+  "features/outcomes.ts": "it lists the changes of all features",
   "features/cluster/config/gateway-section.ts": "it names the section whose options the S3 gateways read",
   "features/cluster/mgr-modules/modules.ts": "nfs is the name of one of Ceph's manager modules",
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
@@ -34,7 +35,7 @@ const exceptions: Readonly<Record<string, string>> = {
     "it compares who can use two shares by SMB and by NFS",
   "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
   "features/access/users/": "these users exist only for SMB",
-  "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",
+  "features/admin/accounts/activity-text.ts": "it writes the names of protocols in capitals",
   "features/cluster/certificates/gateway-store.ts":
     "a key of the monitors' key store keeps its released name",
   "features/admin/page-server/": "it lists the routes that the web page may call",
