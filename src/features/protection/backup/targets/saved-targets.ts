@@ -59,19 +59,15 @@ export function savedTargets(
         if (target !== original) return addByHand("this restore has not opened that repository", name, url);
         if (targetsIn(cluster).some((one) => one.name === name || one.url === open.url))
           return addByHand("another backup target has this name or location", "NAME", open.url);
-        return open.addAs(name).then(
-          () => null,
-          (error: unknown) => {
-            // A restore can read a copy of the repository in a directory that is unfit for backups.
-            if (!open.url.startsWith("/") || !isMicrocephError(error, "BACKUP_TARGET_UNREACHABLE"))
-              throw error;
-            return addByHand(
-              `${messageOf(error)}, so no backups run. Copy the repository to a separate disk`,
-              name,
-              "DIRECTORY",
-            );
-          },
-        );
+        try {
+          await open.addAs(name);
+          return null;
+        } catch (error) {
+          // A restore can read a copy of the repository in a directory that is unfit for backups.
+          if (!open.url.startsWith("/") || !isMicrocephError(error, "BACKUP_TARGET_UNREACHABLE")) throw error;
+          const reason = `${messageOf(error)}, so no backups run. Copy the repository to a separate disk`;
+          return addByHand(reason, name, "DIRECTORY");
+        }
       },
     };
   });
