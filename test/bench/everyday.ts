@@ -94,7 +94,8 @@ class Survey {
     const backup = (await api.backups({ name: "usb" })).at(-1)?.id ?? "";
     const { sources } = await api.backupContents({ name: "usb", id: backup });
     const copy = sources.find(({ source }) => source === "share:files")?.snapshot ?? "";
-    return { fresh: "", job: (await api.jobs()).at(-1)?.id ?? "", backup, copy };
+    const job = (await api.jobs()).findLast(({ kind }) => kind.startsWith("share."))?.id ?? "";
+    return { fresh: "", job, backup, copy };
   }
 
   async #perform(kind: Result["kind"], channel: Channel, one: Case): Promise<void> {
