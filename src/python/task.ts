@@ -1,3 +1,4 @@
+import { addAbortListener } from "node:events";
 import { join } from "node:path";
 import { z } from "zod";
 import { type ErrorCode, isErrorCode } from "#errors/codes.ts";
@@ -31,6 +32,7 @@ export interface PythonTask {
 
 const taskMessage = z.object({
   progress: z.unknown().optional(),
+  answer: z.unknown().optional(),
   result: z.unknown().optional(),
   error: z
     .object({ message: z.string(), code: z.string().optional(), cause: z.string().nullish() })
@@ -46,11 +48,28 @@ export function nestedTask({ name, request }: PythonTask): { argv: string[]; env
   return { argv: taskCommand(name), env: { MICROCEPH_TASK_REQUEST: JSON.stringify(request) } };
 }
 
-/** Runs a task, and returns its result. Throws the task's refusals, and the errors of `runProgram`. */
+/**
+ * Runs a task, and returns its result. Throws the task's refusals, and the errors of `runProgram`. A task that has sent an
+ * answer closes its session in the background, where the signal no longer stops it.
+ */
 export async function runPythonTask(
   task: PythonTask,
-  options: Omit<RunOptions, "input">,
+  { signal, ...options }: Omit<RunOptions, "input">,
   run: typeof runProgram = runProgram,
+): Promise<unknown> {
+  const stop = new AbortController();
+  if (signal?.aborted) stop.abort(signal.reason);
+  using _ = signal && addAbortListener(signal, () => stop.abort(signal.reason));
+  const answered = Promise.withResolvers<unknown>();
+  const ended = runToEnd(task, { ...options, signal: stop.signal }, run, answered.resolve);
+  return await Promise.race([answered.promise, ended]);
+}
+
+async function runToEnd(
+  task: PythonTask,
+  options: Omit<RunOptions, "input">,
+  run: typeof runProgram,
+  onAnswer: (answer: unknown) => void,
 ): Promise<unknown> {
   const title = `the task ${task.name}`;
   const { launcher = ["--pdeathsig", "KILL"], failure = `${title} failed` } = task;
@@ -64,6 +83,7 @@ export async function runPythonTask(
     onMessage: (line) => {
       const message = taskMessage.safeParse(jsonIn(line)).data ?? {};
       if (message.progress !== undefined) task.onProgress?.(message.progress);
+      else if (message.answer !== undefined) onAnswer(message.answer);
       else last = { ...last, ...message };
     },
   }).catch((error: unknown) => {

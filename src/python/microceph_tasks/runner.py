@@ -44,6 +44,12 @@ def send(**message: object) -> None:
             line = line[os.write(channel, line) :]
 
 
+def answer(result: object) -> object:
+    """Lets the caller of a task that changes nothing continue. Closing a CephFS session takes up to a second."""
+    send(answer=result)
+    return result
+
+
 def wait_until_errors_are_read() -> None:
     """When a command ends, restic discards the part of its standard error that is still in the pipe."""
     deadline = time.monotonic() + 5

@@ -29,6 +29,22 @@ async function jobOf(task: PythonTask): Promise<JobRecord> {
 }
 
 describe.skipIf(!isInstalled("python3"))("a Python task", { timeout: deadlineMs }, () => {
+  it("returns an answer before the task has ended, and no longer stops the task", async () => {
+    const caller = new AbortController();
+    let own: AbortSignal | undefined;
+    const answer = await runPythonTask(
+      running(""),
+      { deadlineMs, signal: caller.signal },
+      (_program, _args, options) => {
+        own = options.signal;
+        options.onMessage?.('{"answer":[7]}');
+        return new Promise(() => undefined);
+      },
+    );
+    caller.abort();
+    expect([answer, own?.aborted]).toEqual([[7], false]);
+  });
+
   it("does not end before a program such as restic has read why it failed", () => {
     const lateReader = `import select, subprocess, sys
 task = subprocess.Popen(sys.argv[1:], stderr=subprocess.PIPE, text=True)

@@ -17,7 +17,7 @@ from typing import Any
 import cephfs
 
 from ..ceph import admin
-from ..runner import Refusal
+from ..runner import Refusal, answer
 from .files import child, entries_in, names_in, status_of
 from .usage import size_of, with_reading_mount
 
@@ -91,7 +91,7 @@ def find(client: Any, request: dict[str, Any]) -> object:
     entries, is_complete = read_directory(client, top, end)
     largest = heapq.nlargest(TOP_ENTRIES, entries)
     open_large(client, largest, total, end)
-    return {
+    usage = {
         "used_bytes": size_of(client, b"/"),
         "bytes": total,
         "entries": list(rows(largest)),
@@ -100,3 +100,4 @@ def find(client: Any, request: dict[str, Any]) -> object:
         "recycle_bin_bytes": size_of(client, child(b"/", request["bin"])) or 0,
         "snapshots": len(names_in(client, b"/.snap")),
     }
+    return answer(usage)

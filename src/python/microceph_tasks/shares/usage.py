@@ -13,7 +13,7 @@ from typing import Any
 import cephfs
 
 from ..ceph import admin
-from ..runner import send
+from ..runner import answer, send
 from .files import child, names_in, status_of
 
 # Each path takes a few round trips to the metadata server, so several are read at once.
@@ -60,7 +60,7 @@ def sizes(client: Any, request: dict[str, Any]) -> object:
             result["binBytes"] = size_of(client, child(root, request["bin"])) or 0
         return result
 
-    return for_each(request["paths"], read)
+    return answer(for_each(request["paths"], read))
 
 
 def file_directories(client: Any, subvolume: bytes) -> list[bytes]:
@@ -76,7 +76,7 @@ def kept_sizes(client: Any, request: dict[str, Any]) -> object:
         names = file_directories(client, subvolume)
         return size_of(client, os.path.join(subvolume, names[0])) if len(names) == 1 else None
 
-    return for_each(request["paths"], read)
+    return answer(for_each(request["paths"], read))
 
 
 def own_snapshots(client: Any, subvolume: bytes) -> list[str]:
@@ -88,4 +88,4 @@ def own_snapshots(client: Any, subvolume: bytes) -> list[str]:
 
 @with_reading_mount
 def snapshots(client: Any, request: dict[str, Any]) -> object:
-    return for_each(request["paths"], lambda subvolume: own_snapshots(client, subvolume))
+    return answer(for_each(request["paths"], lambda subvolume: own_snapshots(client, subvolume)))

@@ -14,7 +14,7 @@ from functools import cached_property, partial
 from typing import Any
 
 from ..ceph.metadata import restore_creation_times
-from ..runner import Refusal, send
+from ..runner import Refusal, answer, send
 from .conversion import Conversion
 from .copy import TreeCopy, rename
 from .entries import QUOTAS, Entry, copy_ceph_attributes, copy_metadata
@@ -405,6 +405,7 @@ def run(request: dict[str, Any]) -> object:
     sys.setrecursionlimit(20_000)
     os.umask(0)
     try:
-        return getattr(Tasks(os.open(".", os.O_RDONLY), request), request["action"])()
+        result = getattr(Tasks(os.open(".", os.O_RDONLY), request), request["action"])()
+        return answer(result) if request["action"] in ("snapshots", "browse", "inspect") else result
     except OSError as error:
         raise Refusal("PROGRAM_FAILED", f"the file system reported an error: {error}") from error
