@@ -3,6 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { Job } from "#api/contract/jobs.ts";
 import type { RemovedShare, ShareRow } from "#features/access/shares/contract.ts";
 import type { PageLinks } from "#features/admin/page-server/contract.ts";
 import type { Catalog } from "#features/protection/backup/catalog.ts";
@@ -201,7 +202,15 @@ rootSuite("renaming a share", "mounts", () => {
       if (crash === undefined) break;
       crashes += 1;
       await lab.start("n1");
-      await host.ended("share.rename");
+      // A crash at the first step leaves no job.
+      await lab.waitFor(
+        "the rename to end",
+        async () =>
+          (await host.json<Job[]>("jobs list")).every(
+            ({ kind, state }) => kind !== "share.rename" || state !== "running",
+          ),
+        minutes(2),
+      );
       if ((await names()).includes(name)) await host.sh(`microceph share rename '${name}' '${next}' --yes`);
       name = next;
       expect
