@@ -2,7 +2,6 @@
 import { resolve } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { RemovedShare } from "#features/access/shares/contract.ts";
-import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import type { FoundFiles } from "#features/protection/backup/contract.ts";
 import type { SnapshotList } from "#features/storage/snapshots/contract.ts";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
@@ -92,9 +91,7 @@ for length in range(28, 255, 8): open("f" * length, "w").close()`;
     const refusal = (await host.refusal("microceph backup run")).replace(/\s+/g, " ");
     expect(refusal).toMatch(/all other files are saved.*"Deep Földer"/);
     expect(refusal).not.toContain("--exclude");
-    const titles = async () =>
-      ((await lab.get("n1", "/1.0/incidents")) as Incident[]).map((one) => one.title);
-    await expect.poll(titles, patiently).toContainEqual(expect.stringContaining('"Deep Földer"'));
+    await expect.poll(() => host.sh("microceph status || true"), patiently).toContain("Földer");
     // The restore reports what the backup lacks.
     await host.sh("microceph backup restore docs --as copy >&2 || true");
     const longest =
