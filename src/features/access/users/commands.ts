@@ -96,8 +96,12 @@ function sharesLine({ name, shares }: UserRow): string {
   return `The shares that ${name} can open: ${sharesText(shares)}\n`;
 }
 
+const mostOffers = 10;
+
 function offerText({ name, other_shares: others = [] }: ChangedUser): string {
   if (others.length === 0) return "";
+  if (others.length > mostOffers)
+    return `To let ${name} use another share, run \`microceph share set SHARE --user ${name}\`. For read-only access, replace --user with --read-only.\n`;
   const commands = others.map((share) => `  microceph share set ${shellWord(share)} --user ${name}\n`);
   return `To let ${name} use another share, run its command. For read-only access, replace --user with --read-only.\n${commands.join("")}`;
 }

@@ -89,10 +89,12 @@ def find(client: Any, request: dict[str, Any]) -> object:
         raise Refusal("NOT_FOUND", "no such folder")
     end = time.monotonic() + SECONDS
     entries, is_complete = read_directory(client, top, end)
+    # A directory's recursive size follows the sizes of its entries only after some seconds.
+    total = max(total, sum(one.size for one in entries))
     largest = heapq.nlargest(TOP_ENTRIES, entries)
     open_large(client, largest, total, end)
     usage = {
-        "used_bytes": size_of(client, b"/"),
+        "used_bytes": max(size_of(client, b"/") or 0, total),
         "bytes": total,
         "entries": list(rows(largest)),
         "other_bytes": sum(one.size for one in entries) - sum(one.size for one in largest),
