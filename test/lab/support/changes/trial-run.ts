@@ -62,7 +62,8 @@ export class TrialRun {
     ]);
     for (const name of ["kept", "spare-1", "spare-2"])
       await cluster.run(pageHost, "snapshot", "create", keptShare, name);
-    await lab.run(host, ["mount", "-t", "tmpfs", "none", "/mnt"]);
+    const [disk = ""] = await lab.disk(host, "300M");
+    await lab.run(host, ["sh", "-c", `mkfs.ext4 -q ${disk} && mount ${disk} /mnt`]);
     await lab.run(host, ["mkdir", "-p", "/mnt/nas", "/mnt/spare-1"]);
     expect(
       await page.change("addBackupTarget", { name: "nas", url: "/mnt/nas", passphrase }, host),
