@@ -122,7 +122,9 @@ rootSuite("a second cluster's S3 that fails", "mounts", () => {
     address = (await lab.node("n2")).ip;
     await Promise.all([
       home.sh(found),
-      server.sh(`${found}; microceph s3 bucket create offsite --owner home --no-vip`),
+      server.sh(
+        `${found}; microceph waitready --storage; microceph s3 bucket create offsite --owner home --no-vip`,
+      ),
     ]);
     web = await WebPage.open(lab, "n1");
     key = (await server.json<S3User>("s3 user key home")).keys[0] ?? expect.fail("the user has no key");
