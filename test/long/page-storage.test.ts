@@ -159,7 +159,7 @@ rootSuite("storage on the web page", "block devices", () => {
     await web.page.getByText(/No alerts are sent/).waitFor({ state: "detached" });
   });
 
-  it("does not count a failed disk's copies as stored data", async ({ annotate }) => {
+  it("does not count a failed disk's copies as stored data", async () => {
     const stored = async (): Promise<number> =>
       ((await lab.get("n1", "/1.0/capacity")) as Capacity).pools.find(({ pool }) => pool === "vms")
         ?.storedBytes ?? 0;
@@ -170,11 +170,20 @@ rootSuite("storage on the web page", "block devices", () => {
     await expect.poll(stored, patiently).toBeGreaterThan(60 * mib);
     await host.sh("microceph disk stop 2");
     try {
-      await expect.poll(reported, patiently).toBeGreaterThan(80 * mib);
-      await annotate(`Ceph reports ${await reported()} bytes`);
-      await web.go("Overview");
-      await web.sees(/You store (?:59|6[01])\b/);
-      await expect.poll(async () => Math.round((await stored()) / mib / 4), patiently).toBe(15);
+      // Ceph overstates the figure only while the stopped OSD is in.
+      for (const [state, cephMib] of [
+        ["out", 60],
+        ["in", 90],
+      ] as const) {
+        await host.sh(`ceph osd ${state} 2`);
+        await expect.poll(() => host.sh("ceph pg ls-by-pool vms"), patiently).toContain("+degraded");
+        await expect.poll(async () => Math.round((await reported()) / mib), patiently).toBe(cephMib);
+        await host.sh("microceph capacity show");
+        await web.go("History");
+        await web.go("Overview");
+        await web.sees(/You store (?:59|6[01])\b/);
+        expect(Math.round((await stored()) / mib)).toBe(60);
+      }
     } finally {
       await host.sh("microceph disk start 2");
     }

@@ -5,29 +5,27 @@ import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { query } from "#ceph/command/schemas.ts";
 import type { PlacementSnapshot, PoolFacts } from "#ceph/placement/snapshot.ts";
 
-const osdReports = z.object({
-  pool_statfs: z.array(z.object({ poolid: z.int(), osd: z.int(), data_stored: z.number() })).default([]),
+const objectSizes = z.object({ num_bytes: z.number(), num_omap_bytes: z.number() });
+const poolStats = z.object({
+  pool_stats: z.array(z.object({ poolid: z.int(), stat_sum: objectSizes })).default([]),
 });
 
-/** Removes the share of the down OSDs from each pool's stored bytes. It asks Ceph only while an OSD is down. */
+/**
+ * Limits each pool's stored bytes to the sizes of its objects, which are exact except for sparse objects. It asks Ceph only
+ * while an OSD is down.
+ */
 export async function withoutDownReplicas(
   ceph: Pick<CephCommands, "run">,
   snapshot: PlacementSnapshot,
   call: CallOptions,
 ): Promise<PlacementSnapshot> {
-  const down = new Set(snapshot.osds.flatMap(({ id, up }) => (up ? [] : id)));
-  if (down.size === 0 || snapshot.pools.length === 0) return snapshot;
-  const { pool_statfs: reports } = await query(ceph, ["pg", "dump", "osds"], osdReports, call);
+  if (snapshot.osds.every(({ up }) => up) || snapshot.pools.length === 0) return snapshot;
+  const { pool_stats: stats } = await query(ceph, ["pg", "dump", "pools"], poolStats, call);
   const corrected = (pool: PoolFacts): PoolFacts => {
-    // Ceph still counts the replicas of a group that has not reported the failure.
-    const hasNoticed = pool.groups.every(
-      ({ acting }) => acting.length > 0 && !acting.some((osd) => osd !== null && down.has(osd)),
-    );
-    const own = reports.filter(({ poolid }) => poolid === pool.id);
-    const sum = (some: typeof own): number => some.reduce((total, one) => total + one.data_stored, 0);
-    if (!hasNoticed || sum(own) === 0) return pool;
-    const fraction = sum(own.filter(({ osd }) => !down.has(osd))) / sum(own);
-    return { ...pool, storedBytes: Math.round(pool.storedBytes * fraction) };
+    const sum = stats.find(({ poolid }) => poolid === pool.id)?.stat_sum;
+    // A new manager knows no sizes of a group that is not active.
+    if (sum === undefined || pool.groups.some(({ state }) => !state.includes("active"))) return pool;
+    return { ...pool, storedBytes: Math.min(pool.storedBytes, sum.num_bytes + sum.num_omap_bytes) };
   };
   return { ...snapshot, pools: snapshot.pools.map(corrected) };
 }

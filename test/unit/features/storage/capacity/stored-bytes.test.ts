@@ -7,32 +7,32 @@ import { gib, snapshotOf } from "#test/support/placement.ts";
 const healthy = await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data" }] });
 const poolid = healthy.pools[0]?.id ?? 0;
 
-/** osd.3 is down, the groups are on these OSDs, and Ceph reports 240 bytes. */
-const failed = (acting: number[]): PlacementSnapshot => ({
+/** osd.3 is down. */
+const failed = (storedBytes: number, state: string): PlacementSnapshot => ({
   ...healthy,
   osds: healthy.osds.map((osd) => ({ ...osd, up: osd.id !== 3 })),
   pools: healthy.pools.map((pool) => ({
     ...pool,
-    storedBytes: 240,
-    groups: pool.groups.map((group) => ({ ...group, acting })),
+    storedBytes,
+    groups: pool.groups.map((group) => ({ ...group, state })),
   })),
 });
-const reporting = (osds: number[]) => ({
-  run: vi.fn(async () => ({ pool_statfs: osds.map((osd) => ({ poolid, osd, data_stored: 160 })) })),
+const reporting = () => ({
+  run: vi.fn(async () => ({ pool_stats: [{ poolid, stat_sum: { num_bytes: 150, num_omap_bytes: 10 } }] })),
 });
 
 it.each([
-  ["without the last report of the failed OSD", [1, 2], [1, 2, 3], 160],
-  ["as they are if a new manager has no such report", [1, 2], [1, 2], 240],
-  ["as they are until the groups have noticed the failure", [1, 2, 3], [1, 2, 3], 240],
-  ["as they are if the failed OSD has the only copy", [3], [3], 240],
-])("counts the stored bytes %s", async (_, acting, reported, expected) => {
-  const { pools } = await withoutDownReplicas(reporting(reported), failed(acting), {});
+  ["without the last report of the failed OSD", 240, "active+undersized+degraded", 160],
+  ["as they are if Ceph no longer counts that report", 160, "active+undersized+degraded", 160],
+  ["as they are for sparse objects", 100, "active+undersized+degraded", 100],
+  ["as they are if a group's size is unknown", 240, "unknown", 240],
+])("counts the stored bytes %s", async (_, reported, state, expected) => {
+  const { pools } = await withoutDownReplicas(reporting(), failed(reported, state), {});
   expect(pools[0]?.storedBytes).toBe(expected);
 });
 
 it("asks Ceph nothing while all OSDs are up", async () => {
-  const ceph = reporting([]);
+  const ceph = reporting();
   await withoutDownReplicas(ceph, healthy, {});
   expect(ceph.run).not.toHaveBeenCalled();
 });
