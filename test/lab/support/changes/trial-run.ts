@@ -77,7 +77,7 @@ export class TrialRun {
 
   async #holds({ view, input, has, lacks }: Effect): Promise<boolean> {
     const reply = await this.page.ask(view, input).catch((error: unknown) => {
-      if (!isMicrocephError(error, "NOT_FOUND")) throw error;
+      if (!isMicrocephError(error, "NOT_FOUND") && !isMicrocephError(error, "GATEWAY_NEEDED")) throw error;
     });
     return has ? contains(reply, has) : !contains(reply, lacks ?? {});
   }

@@ -87,7 +87,7 @@ function shares({ round, snapshot }: Scene): Trial[] {
     { call: "emptyRecycleBin", input: { name, confirmed: true }, twice: repeatable, gone: noShare },
     {
       call: "setSnapshotPolicy",
-      input: { target, keep: "48h,30d,9w,13mo", confirmed: true },
+      input: { target, keep: "48h,14d,9w,7mo", confirmed: true },
       twice: repeatable,
       gone: noTarget,
     },
