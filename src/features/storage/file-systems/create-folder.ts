@@ -1,12 +1,14 @@
 import { z } from "zod";
+import { isRefusal } from "#ceph/command/arguments.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** The manager mounts the file system for it, and waits for a metadata server. */
 const callMs = 120_000;
 const groups = z.array(z.object({ name: z.string() }));
 
-/** Every user may write to it: who has not mounted it cannot give it to one. Throws CEPH_REFUSED. */
+/** Every user may write to it: who has not mounted it cannot give it to one. Throws NOT_FOUND, CEPH_REFUSED. */
 export async function createFolder(
   ceph: Pick<CephCommands, "run">,
   { name, folder }: { readonly name: string; readonly folder: string },
@@ -14,7 +16,14 @@ export async function createFolder(
 ): Promise<{ readonly path: string }> {
   const call = { deadlineMs: callMs, signal };
   const there = groups.parse(
-    await whileLoading(() => ceph.run(["fs", "subvolumegroup", "ls", name], call), signal),
+    await whileLoading(() => ceph.run(["fs", "subvolumegroup", "ls", name], call), signal).catch(
+      (error: unknown) => {
+        if (!isRefusal(error, "ENOENT")) throw error;
+        throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, {
+          hint: "Run `microceph fs list` to see the file systems.",
+        });
+      },
+    ),
   );
   // For one that exists, `create` would reset its owner and mode.
   if (!there.some((one) => one.name === folder))
