@@ -22,8 +22,9 @@ labSuite("the advice for Ceph's flags", () => {
   async function expectAdviceToClear(symptoms: string[], parts: string[]): Promise<void> {
     const explained = async (): Promise<Incident[]> =>
       (await incidents.list("n1")).filter((one) => one.symptoms.some((code) => symptoms.includes(code)));
-    const titles = async (): Promise<string> => (await explained()).map(({ title }) => title).join();
-    for (const part of parts) await expect.poll(titles, wait).toContain(part);
+    const commands = async (): Promise<string> =>
+      (await explained()).map(({ action }) => action.command).join();
+    for (const part of parts) await expect.poll(commands, wait).toContain(part);
     await expect.poll(explained, wait).toMatchObject([{ symptoms: expect.arrayContaining(symptoms) }]);
     for (const incident of await explained()) await incidents.follow("n1", incident);
     await expect.poll(checks, wait).not.toContain(symptoms[0]);
@@ -36,8 +37,8 @@ labSuite("the advice for Ceph's flags", () => {
     await cluster.bootstrappedWithDisks(["n1"]);
     await ceph("osd", "pool", "create", pool, "1");
     await ceph("osd", "pool", "application", "enable", pool, "test");
-    await ceph("osd", "crush", "rm-device-class", "0");
-    await ceph("osd", "crush", "set-device-class", "ssd", "0");
+    await ceph("osd", "crush", "rm-device-class", "1");
+    await ceph("osd", "crush", "set-device-class", "ssd", "1");
   });
   afterAll(() => lab?.down());
 
@@ -47,20 +48,14 @@ labSuite("the advice for Ceph's flags", () => {
   });
 
   it("clears the flags of an OSD, a host and a device class", async () => {
-    const targets = ["osd.0", "n1", "ssd"];
+    const targets = ["osd.1", "n1", "ssd"];
     await ceph("osd", "set-group", osdFlags, ...targets);
-    await expectAdviceToClear(
-      ["OSD_FLAGS"],
-      targets.map((target) => `${osdFlags} on ${target}`),
-    );
+    await expectAdviceToClear(["OSD_FLAGS"], targets);
   });
 
   it("clears a pool's flags, instead of waiting for the scrubs that they prevent", async () => {
     for (const flag of ["noscrub", "nodeep-scrub"]) await ceph("osd", "pool", "set", pool, flag, "1");
     await ceph("osd", "pool", "set", pool, "deep_scrub_interval", "1");
-    await expectAdviceToClear(
-      ["POOL_SCRUB_FLAGS", "PG_NOT_DEEP_SCRUBBED"],
-      [`noscrub on the pool ${pool}`, "nodeep-scrub"],
-    );
+    await expectAdviceToClear(["POOL_SCRUB_FLAGS", "PG_NOT_DEEP_SCRUBBED"], ["noscrub 0", "nodeep-scrub 0"]);
   });
 });
