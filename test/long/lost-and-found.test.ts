@@ -91,7 +91,7 @@ for length in range(28, 255, 8): open("f" * length, "w").close()`;
     const refusal = (await host.refusal("microceph backup run")).replace(/\s+/g, " ");
     expect(refusal).toMatch(/all other files are saved.*"Deep Földer"/);
     expect(refusal).not.toContain("--exclude");
-    await expect.poll(() => host.sh("microceph status || true"), patiently).toContain("Földer");
+    await expect.poll(() => host.sh("microceph doctor || true"), patiently).toContain("Földer");
     // The restore reports what the backup lacks.
     await host.sh("microceph backup restore docs --as copy >&2 || true");
     const longest =

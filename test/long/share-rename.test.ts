@@ -194,7 +194,8 @@ rootSuite("renaming a share", "mounts", () => {
   it("is complete or has not begun after kill -9 at any step", async () => {
     let name = second;
     let crashes = 0;
-    for (let step = 1; ; step += 1) {
+    // A trial takes half a minute. CRASH_ALL=1 tries every step.
+    for (let step = 1; ; step += process.env.CRASH_ALL === "1" ? 1 : 6) {
       const next = `Étape ${step}`;
       await lab.crashAtStep("n1", step);
       await host.sh(`timeout 60 microceph share rename '${name}' '${next}' --yes 2>&1 || true`);
