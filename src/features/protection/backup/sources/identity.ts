@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import { tolerate } from "#ceph/command/arguments.ts";
+import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { findBucket } from "#features/access/s3/find-bucket.ts";
@@ -139,11 +139,18 @@ export function withIdentity(work: Work, listed: BackupSource): BackupSource {
     ...listed,
     ...recordedOrigin(work.cluster.document.view().services, listed.source, listed.sourceId),
     save: async (saving) => {
-      const saved = await listed.save(saving);
+      const replaced = new MicrocephError(
+        "BACKUP_INCOMPLETE",
+        "it was deleted or replaced during the backup",
+      );
+      const saved = await listed.save(saving).catch(async (error: unknown) => {
+        const isGone = isRefusal(error, "ENOENT") && (await presentId(work, listed)) === undefined;
+        throw isGone ? replaced : error;
+      });
       // A source that returns its ID has looked it up after its last read.
       const sourceId = saved.sourceId ?? (await presentId(work, listed));
       if (sourceId !== undefined && sourceId === (listed.sourceId ?? sourceId)) return { ...saved, sourceId };
-      throw new MicrocephError("BACKUP_INCOMPLETE", "it was deleted or replaced during the backup");
+      throw replaced;
     },
   };
 }
