@@ -68,6 +68,8 @@ export class TrialRun {
     expect(
       await page.change("addBackupTarget", { name: "nas", url: "/mnt/nas", passphrase }, host),
     ).toMatchObject({ kind: "changed" });
+    // The trials of buckets run beside those of backups, and delete their buckets.
+    await cluster.run(host, "backup", "target", "set", "nas", "--exclude", "bucket:*");
     const server = await webhookServer(lab, host);
     const osd = (await page.ask("diskHealth")).find(({ node }) => node === host)?.osd ?? -1;
     const { fs } = await page.ask("share", { name: keptShare });

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { findBucket } from "#features/access/s3/find-bucket.ts";
@@ -16,6 +16,7 @@ import { EntryKind } from "#state/document/entry-kind.ts";
 import type { Catalog, Entry } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
 import type { PresentSource } from "../history.ts";
+import { concernsTarget } from "../restic/restic-errors.ts";
 import type { BackupSource } from "../saving/make-backup.ts";
 import { containerOf } from "./image-sources.ts";
 
@@ -144,8 +145,10 @@ export function withIdentity(work: Work, listed: BackupSource): BackupSource {
         "it was deleted or replaced during the backup",
       );
       const saved = await listed.save(saving).catch(async (error: unknown) => {
-        const isGone = isRefusal(error, "ENOENT") && (await presentId(work, listed)) === undefined;
-        throw isGone ? replaced : error;
+        if (concernsTarget(error)) throw error;
+        // Any error: the failure of the backup itself is reported then.
+        const id = await presentId(work, listed).catch(() => null);
+        throw id === undefined ? replaced : error;
       });
       // A source that returns its ID has looked it up after its last read.
       const sourceId = saved.sourceId ?? (await presentId(work, listed));
