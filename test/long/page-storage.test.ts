@@ -168,12 +168,15 @@ rootSuite("storage on the web page", "block devices", () => {
         ?.stats.stored ?? 0;
     await host.sh("head -c 60M /dev/urandom | rbd import --no-progress - vms/stored");
     await expect.poll(stored, patiently).toBeGreaterThan(60 * mib);
-    await host.sh("microceph disk stop 2");
+    const { pid } =
+      lab.processes("n1").find(({ args }) => /ceph-osd .*-i 2 /.test(args.join(" "))) ??
+      expect.fail("no osd.2");
+    process.kill(pid, "SIGSTOP");
     try {
       // Ceph overstates the figure only while the stopped OSD is in.
       for (const [state, cephMib] of [
+        ["down", 90],
         ["out", 60],
-        ["in", 90],
       ] as const) {
         await host.sh(`ceph osd ${state} 2`);
         await expect.poll(() => host.sh("ceph pg ls-by-pool vms"), patiently).toContain("+degraded");
@@ -185,7 +188,8 @@ rootSuite("storage on the web page", "block devices", () => {
         expect(Math.round((await stored()) / mib)).toBe(60);
       }
     } finally {
-      await host.sh("microceph disk start 2");
+      process.kill(pid, "SIGCONT");
+      await host.sh("ceph osd in 2");
     }
   });
 
