@@ -322,7 +322,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       effect: { view: "shares", has: { name: copy } },
       twice: once,
       gone: { sources: [`share:${noShare.name}`], as: "Other" },
-      off: "failed",
+      off: "unknown",
     },
     { call: "removeBackupDisk", input: { ...nas, disk: "gone" }, twice: refused, gone: nobody },
     {
