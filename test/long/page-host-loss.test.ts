@@ -24,7 +24,8 @@ labSuite("the overview after the loss of the shares' host", () => {
     const cluster = new LabCluster(lab);
     await makeHealthy(cluster);
     await addUser(lab, "n1", "alice");
-    await cluster.run("n1", "share", "create", "Família Photos");
+    const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100/24");
+    await cluster.run("n1", "share", "create", "Família Photos", "--vip", vip);
     const lost = ((await lab.get("n1", "/1.0/services/smb")) as PlacedReport).nodes[0]?.node ?? "";
     await using web = await WebPage.open(lab, trio.find((one) => one !== lost) ?? "");
     await web.sees(/^Available$/, web.card("Shares"));

@@ -68,8 +68,6 @@ export class TrialRun {
     expect(
       await page.change("addBackupTarget", { name: "nas", url: "/mnt/nas", passphrase }, host),
     ).toMatchObject({ kind: "changed" });
-    // The trials of buckets run beside those of backups, and delete their buckets.
-    await cluster.run(host, "backup", "target", "set", "nas", "--exclude", "bucket:*");
     const server = await webhookServer(lab, host);
     const osd = (await page.ask("diskHealth")).find(({ node }) => node === host)?.osd ?? -1;
     const { fs } = await page.ask("share", { name: keptShare });
@@ -129,11 +127,12 @@ export class TrialRun {
 
   /** A group that fails must not leave the others running in the next test. */
   async inAllGroups(round: Scene["round"]): Promise<void> {
-    const ends = await Promise.allSettled(
-      Object.values(concurrentGroups).map((group) =>
-        this[round === 1 ? "tryWhileOn" : "tryWhileOff"](group({ ...this.scene, round })),
-      ),
-    );
+    const { backups, ...others } = concurrentGroups;
+    const run = (group: typeof backups): Promise<void> =>
+      this[round === 1 ? "tryWhileOn" : "tryWhileOff"](group({ ...this.scene, round }));
+    const ends = await Promise.allSettled(Object.values(others).map(run));
+    // The other groups delete shares and buckets, which would make a backup incomplete.
+    await run(backups);
     expect(ends.filter(({ status }) => status === "rejected")).toEqual([]);
   }
 
