@@ -168,28 +168,23 @@ rootSuite("storage on the web page", "block devices", () => {
         ?.stats.stored ?? 0;
     await host.sh("head -c 60M /dev/urandom | rbd import --no-progress - vms/stored");
     await expect.poll(stored, patiently).toBeGreaterThan(60 * mib);
-    const { pid } =
-      lab.processes("n1").find(({ args }) => /ceph-osd .*-i 2 /.test(args.join(" "))) ??
-      expect.fail("no osd.2");
-    process.kill(pid, "SIGSTOP");
+    const expectStored = async (state: string): Promise<void> => {
+      await expect.poll(() => host.sh("ceph pg stat"), patiently).toMatch(state);
+      await host.sh("microceph capacity show");
+      await web.go("History");
+      await web.go("Overview");
+      await web.sees(/You store (?:59|6[01])\b/);
+      expect(Math.round((await stored()) / mib)).toBe(60);
+    };
+    await host.sh("microceph disk stop 2");
     try {
-      // Ceph overstates the figure only while the stopped OSD is in.
-      for (const [state, cephMib] of [
-        ["down", 90],
-        ["out", 60],
-      ] as const) {
-        await host.sh(`ceph osd ${state} 2`);
-        await expect.poll(() => host.sh("ceph pg ls-by-pool vms"), patiently).toContain("+degraded");
-        await expect.poll(async () => Math.round((await reported()) / mib), patiently).toBe(cephMib);
-        await host.sh("microceph capacity show");
-        await web.go("History");
-        await web.go("Overview");
-        await web.sees(/You store (?:59|6[01])\b/);
-        expect(Math.round((await stored()) / mib)).toBe(60);
-      }
+      await expectStored("degraded");
+      // Ceph counts the stopped disk's last report beside the new copies.
+      await host.sh(`microceph disk add ${await lab.disk("n1", "3G")}`);
+      await expect.poll(reported, patiently).toBeGreaterThan(70 * mib);
+      await expectStored("clean");
     } finally {
-      process.kill(pid, "SIGCONT");
-      await host.sh("ceph osd in 2");
+      await host.sh("microceph disk start 2");
     }
   });
 
