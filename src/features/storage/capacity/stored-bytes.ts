@@ -1,5 +1,5 @@
-// Ceph computes a pool's stored bytes from the last reports of all OSDs, including those that are down, but divides by
-// the replicas that are still available. The loss of one of three disks would thus seem to add half as much data again.
+// Ceph computes a pool's stored bytes from the last reports of all OSDs, including those that are down. Once the
+// copies of a failed disk are recreated elsewhere, they count twice.
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { query } from "#ceph/command/schemas.ts";

@@ -79,7 +79,7 @@ function explained(
 /** A server has failed, and no refusal explains why. */
 function outage(url: string, own: readonly string[]): MicrocephError {
   // restic reports its own end like this when it is stopped while it waits for the server.
-  const last = own.findLast((one) => !one.includes("context canceled"));
+  const last = own.findLast((one) => !/context canceled|^signal \w+ received/.test(one));
   const cause = last ? `the server reports an error (${serverWords(last)})` : "the server does not answer";
   return explained(outages, url, own) ?? serverFault(url, cause, { kind: "offline" }, own.join(" | "));
 }
