@@ -6,6 +6,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import * as memberPlan from "#features/access/lan-name/member-plan.ts";
 import { listShares } from "#features/access/shares/report.ts";
 import { accountEntry } from "#features/access/users/accounts.ts";
+import type { Json } from "#ids/json.ts";
 import * as reports from "#node/services/placed-report.ts";
 import { partial, partialMember } from "#test/support/partial-member.ts";
 import { alice, sampleShare, servicesWith } from "./samples.ts";
@@ -19,10 +20,10 @@ function office(count: number) {
   );
   const services = { ...servicesWith(...shares), [accountEntry.keyOf("alice")]: alice };
   const ceph = { bytes: 7, writes: 0 };
-  const run = vi.fn(async ([first, second]: string[]) => {
+  const run = vi.fn(async ([first, second]: readonly string[]): Promise<Json> => {
     if (first === "pg") return { pool_stats: [{ poolid: 2, stat_sum: { num_write: ceph.writes } }] };
     if (second === "ls") return ["shares", "archive"].map((name) => ({ name, data_pool_ids: [2] }));
-    return { path: shares[0]?.path, bytes_used: ceph.bytes, mtime: "2026-03-04 10:30:00" };
+    return { path: shares[0]?.path ?? "", bytes_used: ceph.bytes, mtime: "2026-03-04 10:30:00" };
   });
   const task = vi.spyOn(adminTask, "runAsAdmin").mockImplementation(async (_, { request }) => {
     const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
