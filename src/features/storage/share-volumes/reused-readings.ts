@@ -3,11 +3,12 @@
 import { z } from "zod";
 import { readPoolWrites } from "#ceph/command/pool-writes.ts";
 import { query } from "#ceph/command/schemas.ts";
+import { withDeadline } from "#process/deadline.ts";
 import { fewShares, type Reading, type ReadingCall, type ReadingNode, readShares } from "./readings.ts";
 import type { Share } from "./share-schema.ts";
 import { readSharesTotal } from "./subvolumes.ts";
 
-/** The command waits in the queue of all Ceph commands. After this time, the task is the quicker way. */
+/** After this time, the task is the quicker way. The commands get longer, because a timeout restarts their process. */
 const totalTimeoutMs = 1_000;
 
 const fileSystems = z.array(z.object({ name: z.string(), data_pool_ids: z.array(z.int()) }));
@@ -20,7 +21,7 @@ export interface DatedReadings {
 
 const lastReadings = new WeakMap<ReadingNode, Required<DatedReadings> & { readonly totals: string }>();
 
-/** Like `readShares`, but it reuses this node's last reading of the same shares while their total and the writes to their pools are the same. */
+/** Like `readShares`, but it reuses this node's last reading until the shares' total changes or their pools are written. */
 export async function readSharesIfChanged(
   node: ReadingNode,
   shares: readonly Share[],
@@ -40,10 +41,9 @@ export async function readSharesIfChanged(
 async function totalsOf(
   { commands }: ReadingNode,
   shares: readonly Share[],
-  reading: ReadingCall,
+  call: ReadingCall,
 ): Promise<string | null> {
   if (commands === null) return null;
-  const call = { ...reading, deadlineMs: totalTimeoutMs };
   const read = async (): Promise<string> => {
     const all = await query(commands, ["fs", "ls"], fileSystems, call);
     const used = all.filter(({ name }) => shares.some(({ fs }) => fs === name));
@@ -53,5 +53,7 @@ async function totalsOf(
     return JSON.stringify([writes, totals, shares.map(({ fs, path }) => [fs, path])]);
   };
   // Any error: the shares are then read again, and that reading reports its own failure.
-  return read().catch(() => null);
+  return withDeadline({ deadlineMs: totalTimeoutMs }, "reading the total of the shares", read).catch(
+    () => null,
+  );
 }
