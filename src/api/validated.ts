@@ -34,7 +34,7 @@ export function validated<Value>(schema: z.ZodType<Value>, input: unknown, place
   );
 }
 
-/** Words the problems for which the schema has no text of its own. */
+/** Returns the message for a validation problem if the schema defines no message for it. */
 function problemOf(issue: z.core.$ZodRawIssue): string {
   switch (issue.code) {
     case "invalid_type":
@@ -64,7 +64,7 @@ function problemOf(issue: z.core.$ZodRawIssue): string {
   }
 }
 
-/** Undefined if the limit is only that of JavaScript's integers, which means nothing to the reader. */
+/** Describes a limit. Returns undefined for JavaScript's safe integer range, which is not a limit of the product. */
 function limitText(origin: string, relation: string, limit: number | bigint): string | undefined {
   const count = Number(limit);
   if (origin === "string") return `must have ${relation} ${counted(count, "character")}`;

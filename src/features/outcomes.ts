@@ -31,11 +31,11 @@ type Maybe = Outcome | false | undefined;
 interface Rule<Name extends PageChange> {
   /** What is true after a success. If a repeated request succeeds too, this describes the state, and no event. */
   readonly says: (result: ChangeResult<Name>, request: Request<Name>, node: string) => string;
-  /** Any other outcome that the result shows. Whoever finds a job that has ended does not have its request. */
+  /** Returns the outcome if the result is not a plain success. `request` is undefined for a job that is read after its end. */
   readonly unless?: (result: ChangeResult<Name>, request?: Request<Name>) => Maybe;
 }
 
-/** For a change that the SMB gateway must confirm. */
+/** Builds the rule for a change that counts as partly done until the SMB gateway has applied it. */
 function onceApplied<Result extends { readonly applied: boolean }>(says: (result: Result) => string) {
   const unless = (result: Result): Maybe =>
     !result.applied && partial(`${says(result)} The change is not in effect yet.`);

@@ -51,7 +51,7 @@ export class Refusal extends Error {
     const { code = "INTERNAL", message, data, hint } = error;
     const [invalid] = invalidFieldsOf(data);
     if (invalid?.path.length === 0) return new Refusal(code, invalid.problem);
-    // Whoever has written a hint knows the cause, and the message then states that cause.
+    // An error with its own hint also states its cause in the message.
     const headline = invalid
       ? "a value is not valid"
       : hint === undefined

@@ -8,7 +8,7 @@ import type { InspectedImage } from "./image-tasks.ts";
 
 const mostNames = 5;
 
-/** What the cluster has recorded under the image's name. */
+/** The uses of an image that the cluster has recorded, and that Ceph does not know. */
 export interface RecordedUse {
   /** The client that `microceph connect` has set up to map this image. */
   readonly client: Pick<ClientRecord, "name"> | undefined;

@@ -22,7 +22,7 @@ import { refuseNeededImage } from "./removal-check.ts";
 
 const stepTimeoutMs = 120_000;
 const eraseTimeoutMs = 7 * 86_400_000;
-/** A task that was killed counts as a user of its image until its watch times out, by default after 30 seconds. */
+/** Ceph reports an image as open until a killed task's watch times out, which takes 30 seconds by default. */
 const staleWatchMs = 60_000;
 
 interface Removal extends Omit<ImageRemovalPlan, "refused"> {

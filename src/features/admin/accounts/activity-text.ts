@@ -1,4 +1,4 @@
-// How the history names a request. Nothing here may return a password, a key or a URL.
+// Describes requests for the history. These descriptions must never contain a password, a key or a URL.
 import { formatDuration } from "#ids/duration.ts";
 import { isPeerId } from "#ids/ids.ts";
 import { fieldsOf, type Json } from "#ids/json.ts";

@@ -330,7 +330,7 @@ export const pageCalls = {
 } satisfies { readonly [Name in RouteName]?: CallRule<string & keyof DraftOf<Endpoints[Name]>> };
 
 export type PageCall = keyof typeof pageCalls;
-/** The calls that change something. Each needs a rule in `features/outcomes.ts`. */
+/** The calls that change something. Each call needs a rule in `features/outcomes.ts`. */
 export type PageChange = {
   [Name in PageCall]: (typeof pageCalls)[Name]["changes"] extends true ? Name : never;
 }[PageCall];

@@ -2,7 +2,7 @@ import type { Obstacle } from "#features/cluster/permits/judge.ts";
 import type { MemberRef } from "#health/condition.ts";
 import { run, say, type Text } from "#health/text.ts";
 
-/** The advice if the maintenance of one of the `maintained` members prevents that of the member `name`. */
+/** Advice for the member `name`, which cannot enter maintenance while one of the `maintained` members is in maintenance. */
 export function adviceFor(
   name: string,
   obstacles: readonly Obstacle[],

@@ -8,7 +8,7 @@ import { fewShares, type Reading, type ReadingCall, type ReadingNode, readShares
 import type { Share } from "./share-schema.ts";
 import { readSharesTotal } from "./subvolumes.ts";
 
-/** After this time, the task is the quicker way. The commands get longer, because a timeout restarts their process. */
+/** After this time, the sizes are read without the totals. The commands keep the caller's deadline, because a timeout restarts the `ceph` process. */
 const totalTimeoutMs = 1_000;
 
 const fileSystems = z.array(z.object({ name: z.string(), data_pool_ids: z.array(z.int()) }));

@@ -357,7 +357,7 @@ export class Repository {
     await this.run({ argv: this.restic("key", "remove", id) }, { deadlineMs: listTimeoutMs });
   }
 
-  /** What the target's state publishes about an SFTP server. */
+  /** For an SFTP target, returns the public key for the login and the repository's full path. Both are stored in the target's state. */
   async describeServer(): Promise<{ readonly sftp?: SftpServer }> {
     const { ssh } = this;
     return ssh ? { sftp: { public_key: await ssh.publicKey(), path: (await ssh.fullPath()) ?? null } } : {};

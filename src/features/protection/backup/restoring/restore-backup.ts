@@ -222,7 +222,7 @@ export async function restoreBackup(
   ];
   const { at } = older ?? catalog;
   const { restored, access } = progress;
-  // Whoever names data wants that data. A restore of everything, or of settings, only adds what is missing.
+  // Skipping a source makes the restore incomplete only if the request names that source. Other restores only add what is missing.
   const isNamed = ({ source }: Entry): boolean =>
     source !== "cluster" && selection.sources.some((one) => !one.endsWith("*") && matches(source, one));
   const isIncomplete =

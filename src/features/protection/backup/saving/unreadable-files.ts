@@ -95,7 +95,7 @@ export function withoutFileNames(
   const error = `some files could not be read, which \`microceph backup list --backup ${backup}\` names`;
   return failures.map((one) => {
     if (!one.names_files) return one;
-    // A source that has failed as a whole is listed with an older copy.
+    // If a source has failed completely, the catalog lists an older copy, whose unreadable files do not explain this failure.
     const copy = entries.find(
       ({ source, unreadable }) =>
         source === one.source && unreadable && unreadableText(unreadable) === one.error,

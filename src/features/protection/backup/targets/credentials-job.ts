@@ -105,7 +105,7 @@ async function replaceCredentials(
   }
 }
 
-/** The failures stay until the next attempt, but their advice was for the former credentials. */
+/** Keeps the recorded failures, but removes their causes, because the advice for those causes concerned the former credentials. */
 function withoutFaults({ lastBackup, lastVerify }: TargetState): Partial<TargetState> {
   return {
     unreachable: null,

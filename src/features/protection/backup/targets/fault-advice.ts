@@ -6,7 +6,7 @@ import { readingsOf, type SftpAddress, sftpAddressOf, sftpUrlOf } from "./sftp-a
 
 export type FaultKind = keyof typeof steps | "host-key" | "credentials";
 
-/** A location has no name while it is being added, or is restored from by its URL. */
+/** `name` is undefined while the target is being added, and during a restore from a URL. */
 export type Place = Pick<BackupTarget, "kind" | "url"> & { readonly name?: string | undefined };
 
 /** No punctuation may become a part of a key that the owner copies. */

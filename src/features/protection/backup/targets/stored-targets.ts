@@ -128,7 +128,7 @@ const targetState = z.object({
     .default(null),
   /** Why the last probe could not reach the target. */
   unreachable: z.string().nullable().default(null),
-  /** The cause of `unreachable`. It means nothing while that is null. */
+  /** Why the target is unreachable. Ignore this field while `unreachable` is null. */
   unreachableFault: fault.optional(),
   sftp: sftpServer.optional(),
   /** When all files of each share were last read, by the share's ID. */
