@@ -11,6 +11,7 @@ import * as leader from "#node/member/ask-leader.ts";
 import type { NamedMember } from "#node/member/cluster-report.ts";
 import { rebootOwner } from "#node/member/maintained.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { placementOf, snapshotOf, type TestPool } from "#test/support/placement.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
@@ -90,12 +91,12 @@ const cluster = {
   wake: () => undefined,
 };
 const daemon = { cluster, settled: async () => undefined, now: Date.now } as unknown as Daemon;
-const tools = {
+const tools = partial<JobTools>({
   signal: new AbortController().signal,
   report: () => undefined,
   memory: null,
   remember: () => undefined,
-} as unknown as JobTools;
+});
 
 async function ask(node: string, status: string, said: object): Promise<MaintenanceReport> {
   const options = { set_noout: false, stop_osds: false, force: false, dry_run: false };
