@@ -153,6 +153,24 @@ describe("the Debian package in a machine with systemd", { timeout: stepMs }, ()
     expect((await confined("cd /var/snap/microceph/common/data && echo *")).output).toBe("mon\n");
   });
 
+  it("starts and backs up its state with the coreutils at the paths of Ubuntu 26.04", async () => {
+    await ok(`set -e; mkdir -p /usr/lib/cargo/bin/coreutils; cd /usr/bin
+      cp readlink /usr/lib/cargo/bin/coreutils; ln -sf /usr/lib/cargo/bin/coreutils/readlink readlink
+      cp sync gnusync; ln -sf gnusync sync; systemctl restart microcephd`);
+    expect((await status()).self.state).toBe("member");
+    expect(await confined("readlink /usr/bin/microcephd")).toMatchObject({ code: 0 });
+    await healthy();
+    await ok("MICROCEPH_PASSPHRASE='a long passphrase' microceph cluster backup /root/ubuntu.backup");
+  });
+
+  it("records who has deleted a file by SMB", async () => {
+    await ok(
+      `smbclient -t 300 -U 'alice%a good password' //${address}/photos -c 'put /etc/passwd "Zoë Note"; del "Zoë Note"'`,
+    );
+    const found = (): Promise<string> => ok("microceph find 'zoe note'");
+    await expect.poll(found, { timeout: stepMs, interval: 5000 }).toMatch(/Zoë Note.*Deleted.*alice/s);
+  });
+
   it("takes etcd with it when it is killed", async () => {
     // The next one would end what was left over: it is not started meanwhile.
     const drop = "/run/systemd/system/microcephd.service.d";
