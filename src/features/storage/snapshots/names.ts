@@ -82,6 +82,14 @@ export function timedSnapshotName(prefix: string, time: string): string {
   return prefix + time.replace("T", "-").replaceAll(":", "_");
 }
 
+/** A further snapshot within the same second gets a number. */
+export function manualSnapshotName(time: string, taken: readonly string[]): string {
+  const first = timedSnapshotName("manual-", time);
+  let name = first;
+  for (let number = 2; taken.includes(name); number += 1) name = `${first}-${number}`;
+  return name;
+}
+
 export function restoredImageName(name: string, time: string): string {
   return `${name.slice(0, 170)}-restored-${time.replace(/[-:]/g, "").replace("T", "-")}`;
 }

@@ -12,7 +12,7 @@ import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } fr
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { forgetHeldSnapshot } from "./mass-changes/holding.ts";
-import { originOf, timedSnapshotName } from "./names.ts";
+import { manualSnapshotName, originOf } from "./names.ts";
 import { skipCurrentSlot } from "./scheduling/policies.ts";
 import { futureSnapshots, scheduledTime } from "./scheduling/retention.ts";
 import { findPolicy, policyRow } from "./scheduling/stored-policies.ts";
@@ -72,8 +72,9 @@ export async function createSnapshot(
 ): Promise<SnapshotRow> {
   const source = await resolveSource(cluster, target, signal);
   const store = snapshotStore(cluster.deps.cephNode, source);
-  const name = requestedName ?? timedSnapshotName("manual-", localTimeText(cluster.deps.now()));
-  if ((await store.names(signal)).includes(name)) {
+  const taken = await store.names(signal);
+  const name = requestedName ?? manualSnapshotName(localTimeText(cluster.deps.now()), taken);
+  if (taken.includes(name)) {
     throw new MicrocephError("NAME_TAKEN", `${targetTitle(target)} already has a snapshot ${name}`, {
       hint: "Choose another name.",
     });

@@ -19,6 +19,16 @@ it("names a manual snapshot by the host's clock", async () => {
   expect(name).toBe("manual-2027-01-09-07_16_00");
 });
 
+it("numbers the further manual snapshots of one second, and refuses only a name that was typed", async () => {
+  vi.spyOn(previousVersions, "updatePreviousVersions").mockResolvedValue();
+  const { member } = cluster();
+  const take = async (name?: string): Promise<string> =>
+    (await createSnapshot(member, { kind: "share", name: "photos" }, name, signal)).name;
+  const first = await take();
+  expect([await take(), await take()]).toEqual([`${first}-2`, `${first}-3`]);
+  await expect(take(first)).rejects.toMatchObject({ code: "NAME_TAKEN" });
+});
+
 it("lists the true time of an image's snapshot, although rbd and the daemon are in different zones", async () => {
   vi.stubEnv("TZ", "Asia/Tokyo");
   vi.spyOn(programs, "runProgram").mockImplementation(async (_program, _args, { env }) => {
