@@ -1,3 +1,4 @@
+import { notStarted } from "#api/contract/outcome.ts";
 import type { ForwardReply, ForwardRequest, Handlers, RequestContext, Served } from "#api/handlers.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { type RouteName, routes } from "#features/routes.ts";
@@ -68,6 +69,12 @@ async function forward(
     .forward(chosen.id, request, context)
     .catch((error: unknown) => {
       if (!isMicrocephError(error, "PEER_UNREACHABLE")) throw error;
+      // A read can be the poll of a job that the member has started.
+      if (request.method !== "GET" && error.data.sent === false && error.data.peer === chosen.id) {
+        const data = { node: chosen.name, ...notStarted };
+        const message = `${chosen.name} cannot be reached, so the request was not sent`;
+        throw new MicrocephError("PEER_UNREACHABLE", message, { data, cause: error });
+      }
       const message = `${chosen.name} does not answer; any work that it has started continues when it is back online`;
       throw new MicrocephError("PEER_UNREACHABLE", message, { data: { node: chosen.name }, cause: error });
     });

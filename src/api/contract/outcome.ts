@@ -32,7 +32,11 @@ export const failed = (code: string, text: string): Outcome => ({ kind: "failed"
 interface CodedError {
   readonly code: string;
   readonly message: string;
+  readonly data?: Readonly<Record<string, unknown>> | undefined;
 }
+
+/** The data of a PEER_UNREACHABLE that refuses a request before anything was sent or changed. */
+export const notStarted = { started: false } as const;
 
 /** After these errors of a request, the operation may have happened, or may still be running. */
 const uncertainCodes = [
@@ -43,8 +47,9 @@ const uncertainCodes = [
   "CANCELLED",
 ];
 
-export function outcomeOfRequestError({ code, message }: CodedError): Outcome {
-  return { kind: uncertainCodes.includes(code) ? "unknown" : "failed", text: message, code };
+export function outcomeOfRequestError({ code, message, data }: CodedError): Outcome {
+  const mayHaveArrived = uncertainCodes.includes(code) && data?.started !== false;
+  return { kind: mayHaveArrived ? "unknown" : "failed", text: message, code };
 }
 
 export function outcomeOfJobError({ code, message }: CodedError): Outcome {

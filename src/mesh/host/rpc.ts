@@ -104,7 +104,9 @@ export class Rpc {
     const what = `${method} to ${peer}`;
     const connection = this.#deps.connectionTo(peer);
     if (connection === undefined) {
-      throw new MicrocephError("PEER_UNREACHABLE", `${what}: not connected`, { data: { peer, method } });
+      throw new MicrocephError("PEER_UNREACHABLE", `${what}: not connected`, {
+        data: { peer, method, sent: false },
+      });
     }
     let framed = keep ? this.#idle.take(connection) : undefined;
     try {

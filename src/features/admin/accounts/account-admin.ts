@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { notStarted } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { mayRun, say } from "#health/text.ts";
 import { nextVersion } from "#state/secret-store/merging.ts";
@@ -36,6 +37,7 @@ export async function refuseUnknownAccounts(
     "PEER_UNREACHABLE",
     `cannot tell whether ${name} is the first account, which would be an administrator, because ${silent.join(", ")} did not answer`,
     {
+      data: notStarted,
       hint: `Choose the role: run \`microceph account add ${name} --role viewer\`, or use --role administrator. Nothing was changed.`,
     },
   );

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { DraftOf } from "#api/contract/endpoint.ts";
+import { notStarted } from "#api/contract/outcome.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import type { ForwardRequest } from "#api/handlers.ts";
 import { quorumSize } from "#ceph/plan/quorum.ts";
@@ -122,6 +123,7 @@ export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daem
   const { former, host, found, missing } = chooseReinstalled(cluster, node, consent);
   if (!host.alive) {
     throw new MicrocephError("PEER_UNREACHABLE", `the reinstalled ${host.name} does not answer`, {
+      data: notStarted,
       hint: `Start ${host.name}, and try again. Nothing was changed.`,
     });
   }

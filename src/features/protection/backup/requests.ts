@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { DraftOf, ResultOf } from "#api/contract/endpoint.ts";
 import { type Job, job as jobSchema } from "#api/contract/jobs.ts";
+import { notStarted } from "#api/contract/outcome.ts";
 import type { ForwardRequest } from "#api/handlers.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Endpoints } from "#features/routes.ts";
@@ -66,6 +67,7 @@ function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target
   if (runner !== null && isAlive(cluster, runner)) return runner;
   const node = memberName(cluster, runner);
   throw new MicrocephError("PEER_UNREACHABLE", `the backups to ${name} run on ${node}, which is offline`, {
+    data: notStarted,
     hint:
       kind === "directory"
         ? `Start ${node}. To restore a share without ${node}, attach the backup disk to this member and run \`microceph backup restore SHARE --from ${url}\`.`

@@ -94,6 +94,8 @@ export class TrialRun {
     const label = `${call}, ${occasion}: ${kind} ${code} "${text}"`;
     process.stdout.write(`${label}\n`);
     expect.soft(kind, label).toBe(expected ?? kind);
+    // Each host is either on, or is known to be off.
+    expect.soft(kind, label).not.toBe("unknown");
     expect.soft(["INTERNAL", "PERMISSION_DENIED"], label).not.toContain(code);
     expect.soft(text, label).not.toMatch(/undefined|\[object|^$/);
     if (effect === undefined || kind === "unknown") return outcome;

@@ -40,7 +40,7 @@ export type Trial = {
     readonly twice: readonly [OutcomeKind, OutcomeKind?] | Excuse;
     /** These fields make the request name an object that does not exist. */
     readonly gone: Partial<PageInput<Name>> | Excuse;
-    /** The outcome while the host is off. By default, any outcome that agrees with `effect`. */
+    /** The outcome while the host is off. By default, any known outcome that agrees with `effect`. */
     readonly off?: OutcomeKind | Excuse;
   };
 }[PageChange];
@@ -92,7 +92,7 @@ function shares({ round, snapshot }: Scene): Trial[] {
       gone: noTarget,
     },
     { call: "removeSnapshotPolicy", input: { target }, twice: once, gone: noTarget },
-    { call: "createSnapshot", input: { target }, twice: ["changed"], gone: noTarget },
+    { call: "createSnapshot", input: { target }, twice: repeatable, gone: noTarget },
     { call: "releaseHolds", input: { target, confirmed: true }, twice: refused, gone: noTarget },
     {
       call: "purgeSnapshots",
@@ -289,7 +289,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       effect: { view: "backupTargets", has: { name } },
       twice: repeatable,
       gone: namesNothing,
-      off: "unknown",
+      off: "failed",
     },
     {
       call: "addBackupTarget",
@@ -314,15 +314,15 @@ function backups({ round, host, address }: Scene): Trial[] {
       gone: nobody,
     },
     { call: "testBackupPassphrase", input: { ...nas, passphrase }, twice: repeatable, gone: nobody },
-    { call: "runBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "unknown" },
-    { call: "verifyBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "unknown" },
+    { call: "runBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "failed" },
+    { call: "verifyBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "failed" },
     {
       call: "restoreBackup",
       input: { ...nas, sources: [`share:${keptShare}`], as: copy },
       effect: { view: "shares", has: { name: copy } },
       twice: once,
       gone: { sources: [`share:${noShare.name}`], as: "Other" },
-      off: "unknown",
+      off: "failed",
     },
     { call: "removeBackupDisk", input: { ...nas, disk: "gone" }, twice: refused, gone: nobody },
     {
@@ -331,7 +331,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       on: host,
       twice: refused,
       gone: {},
-      off: "unknown",
+      off: "failed",
     },
     {
       call: "importShare",
@@ -440,15 +440,15 @@ function machines({ host, osd }: Scene): Trial[] {
     { call: "cancelRemoval", input: node, twice: repeatable, gone: noNode },
     { call: "takeBack", input: node, twice: refused, gone: noNode, off: "failed" },
     { call: "cancelShutdown", input: {}, twice: repeatable, gone: namesNothing },
-    { call: "startOsd", input: disk, on: host, twice: repeatable, gone: noDisk, off: "unknown" },
-    { call: "restartOsd", input: disk, on: host, twice: takesMinutes, gone: noDisk, off: "unknown" },
+    { call: "startOsd", input: disk, on: host, twice: repeatable, gone: noDisk, off: "failed" },
+    { call: "restartOsd", input: disk, on: host, twice: takesMinutes, gone: noDisk, off: "failed" },
     {
       call: "restartService",
       input: { service: "mgr" },
       on: host,
       twice: takesMinutes,
       gone: { service: "nfs" },
-      off: "unknown",
+      off: "failed",
     },
     {
       call: "locateDisk",
@@ -456,17 +456,17 @@ function machines({ host, osd }: Scene): Trial[] {
       on: host,
       twice: refused,
       gone: noDisk,
-      off: "unknown",
+      off: "failed",
     },
-    { call: "acceptDisk", input: { serial: "GONE" }, on: host, twice: refused, gone: {}, off: "unknown" },
-    { call: "adoptDisks", input: {}, on: host, twice: needless, gone: namesNothing, off: "unknown" },
+    { call: "acceptDisk", input: { serial: "GONE" }, on: host, twice: refused, gone: {}, off: "failed" },
+    { call: "adoptDisks", input: {}, on: host, twice: needless, gone: namesNothing, off: "failed" },
     {
       call: "addDisks",
       input: { path: [unplugged] },
       on: host,
       twice: takesMinutes,
       gone: {},
-      off: "unknown",
+      off: "failed",
     },
     {
       call: "wipeDisk",
@@ -474,7 +474,7 @@ function machines({ host, osd }: Scene): Trial[] {
       on: host,
       twice: refused,
       gone: {},
-      off: "unknown",
+      off: "failed",
     },
     {
       call: "replaceDisk",
@@ -482,9 +482,9 @@ function machines({ host, osd }: Scene): Trial[] {
       on: host,
       twice: takesMinutes,
       gone: {},
-      off: "unknown",
+      off: "failed",
     },
-    { call: "vacateDisk", input: disk, on: host, twice: takesMinutes, gone: noDisk, off: "unknown" },
+    { call: "vacateDisk", input: disk, on: host, twice: takesMinutes, gone: noDisk, off: "failed" },
     {
       call: "growDisks",
       input: { osds: [osd], consent: true },
