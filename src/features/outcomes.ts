@@ -5,6 +5,7 @@ import type { Job } from "#api/contract/jobs.ts";
 import {
   changed,
   failed,
+  type MaybeUnchanged,
   type Outcome,
   outcomeOfJobError,
   partial,
@@ -25,20 +26,28 @@ export type ChangeResult<Name extends PageChange> = Name extends "cancelJob"
   ? Job
   : Exclude<ReplyOf<Endpoints[Name]>, Job> | ResultOf<Endpoints[Name]>;
 
-type Request<Name extends PageChange> = DraftOf<Endpoints[Name]>;
+export type ChangeRequest<Name extends PageChange> = DraftOf<Endpoints[Name]>;
 type Maybe = Outcome | false | undefined;
 
 interface Rule<Name extends PageChange> {
   /** What is true after a success. If a repeated request succeeds too, this describes the state, and no event. */
-  readonly says: (result: ChangeResult<Name>, request: Request<Name>, node: string) => string;
+  readonly says: (result: ChangeResult<Name>, request: ChangeRequest<Name>, node: string) => string;
   /** Returns the outcome if the result is not a plain success. `request` is undefined for a job that is read after its end. */
-  readonly unless?: (result: ChangeResult<Name>, request?: Request<Name>) => Maybe;
+  readonly unless?: (result: ChangeResult<Name>, request?: ChangeRequest<Name>) => Maybe;
 }
 
+const notApplied = "The change is not in effect yet.";
+
 /** Builds the rule for a change that counts as partly done until the SMB gateway has applied it. */
-function onceApplied<Result extends { readonly applied: boolean }>(says: (result: Result) => string) {
-  const unless = (result: Result): Maybe =>
-    !result.applied && partial(`${says(result)} The change is not in effect yet.`);
+function onceApplied<Result extends MaybeUnchanged & { readonly applied: boolean }>(
+  says: (result: Result) => string,
+  saysIfSame = says,
+) {
+  const unless = (result: Result): Maybe => {
+    const sentence = (result.unchanged ? saysIfSame : says)(result);
+    if (result.applied) return result.unchanged && unchanged(sentence);
+    return partial(`${sentence} ${notApplied}`);
+  };
   return { says, unless };
 }
 
@@ -100,7 +109,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     says: () => "The repair has started.",
     unless: ({ groups }) => groups.length === 0 && unchanged("No damaged copies are known."),
   },
-  archiveCrashes: { says: () => "All crash reports are acknowledged." },
+  archiveCrashes: {
+    says: () => "All crash reports are acknowledged.",
+    unless: (result) => result.unchanged && unchanged("There are no new crash reports."),
+  },
 
   endFounding: { says: () => "New nodes now need your approval." },
   bootstrap: { says: () => "This node is a member of a cluster." },
@@ -109,6 +121,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   setAdmission: {
     says: (_, { mode }) =>
       mode === "approve" ? "New nodes now wait for your approval." : "Saved the rule for new nodes.",
+    unless: (result) => result.unchanged && unchanged("This rule for new nodes already applies."),
   },
   maintenance: {
     says: ({ node }, { status }) =>
@@ -135,11 +148,23 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     says: ({ name }) => `${name} is back in the cluster.`,
     unless: (result) => result.unchanged && unchanged(`${result.name} is already back in the cluster.`),
   },
-  cancelRemoval: { says: ({ name }) => `${name} stays in the cluster.` },
+  cancelRemoval: {
+    says: ({ name }) => `${name} stays in the cluster.`,
+    unless: (result) => result.unchanged && unchanged(`${result.name} is not being removed.`),
+  },
   shutDownCluster: { says: () => "The cluster has shut down." },
-  cancelShutdown: { says: () => "The cluster runs on every node that is on." },
+  cancelShutdown: {
+    says: () => "The cluster runs on every node that is on.",
+    unless: (result) => result?.unchanged && unchanged("No node that is on is shutting down."),
+  },
   restartService: { says: (_, __, node) => `Restarted the service on ${node}.` },
-  upgrade: { says: () => "The upgrade has finished." },
+  upgrade: {
+    says: () => "The upgrade has finished.",
+    unless: ({ restarted, release, renewed = [], etcd_restarts: voters = [] }) =>
+      release === null &&
+      [...restarted, ...renewed, ...voters].length === 0 &&
+      unchanged("Every daemon runs the installed version."),
+  },
 
   checkForUpdate: {
     says: ({ available }) =>
@@ -155,6 +180,12 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       return isHeld
         ? "Updates are on hold. An update that has started continues."
         : "Updates are allowed again.";
+    },
+    unless: (result, request) => {
+      if (!result.unchanged) return undefined;
+      if (request?.isHeld === undefined)
+        return unchanged("The channel and the window of updates already have these values.");
+      return unchanged(request.isHeld ? "Updates are already on hold." : "Updates are not on hold.");
     },
   },
   runUpdate: { says: () => "The update has started.", unless: unlessNoRollout },
@@ -206,7 +237,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
           ),
   },
   restartOsd: { says: ({ osd }) => `Restarted disk ${osd}.` },
-  startOsd: { says: ({ osd }) => `Disk ${osd} is running.` },
+  startOsd: {
+    says: ({ osd }) => `Disk ${osd} is running.`,
+    unless: (result) => result.unchanged && unchanged(`Disk ${result.osd} is already running.`),
+  },
   acceptDisk: { says: () => "Accepted the disk's values." },
   locateDisk: { says: ({ osd, on }) => `The light of disk ${osd} is ${on ? "on" : "off"}.` },
 
@@ -237,23 +271,24 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   },
   removeS3Bucket: { says: ({ name }) => `Deleted the bucket ${name}.` },
 
-  createShare: {
-    says: ({ name }) => `Created the share ${name}.`,
-    unless: ({ name, applied, unchanged: exists }) => {
-      const sentence = exists
-        ? `The share ${name} already exists, and keeps its files.`
-        : `Created the share ${name}.`;
-      return applied ? exists && unchanged(sentence) : partial(`${sentence} The share is not in effect yet.`);
-    },
-  },
-  setShare: onceApplied(({ name }) => `Saved ${name}.`),
+  createShare: onceApplied(
+    ({ name }) => `Created the share ${name}.`,
+    ({ name }) => `The share ${name} already exists, and keeps its files.`,
+  ),
+  setShare: onceApplied(
+    ({ name }) => `Saved ${name}.`,
+    ({ name }) => `${name} already has these settings.`,
+  ),
   renameShare: onceApplied(({ name }) => `The share is now named ${name}.`),
   repairShare: {
     says: ({ repaired, renamed }) => `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`,
     unless: ({ repaired, renamed }) => repaired + renamed === 0 && unchanged("No file needed a repair."),
   },
   undeleteFile: { says: undeletedText },
-  emptyRecycleBin: { says: ({ name }) => `Emptied the recycle bin of ${name}.` },
+  emptyRecycleBin: {
+    says: ({ name }) => `Emptied the recycle bin of ${name}.`,
+    unless: (result) => result.unchanged && unchanged(`The recycle bin of ${result.name} is already empty.`),
+  },
   importShare: {
     says: ({ outcome }) => `Imported ${counted(outcome?.files ?? 0, "file")}.`,
     unless: ({ plan, outcome }) => {
@@ -265,14 +300,25 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   },
   setHomeFolders: {
     says: (_, { enabled }) => (enabled ? "Every user has a home folder." : "New users get no home folder."),
+    unless: (result, request) => {
+      if (!result.unchanged) return undefined;
+      return unchanged(
+        request
+          ? `Home folders are already ${request.enabled ? "on" : "off"}.`
+          : "Home folders already have this setting.",
+      );
+    },
   },
   removeShare: {
     says: ({ name }, { delete_files }) =>
       delete_files ? `Deleted ${name} and its files.` : `Removed ${name}. Its files are kept.`,
-    unless: ({ name, applied }) => !applied && partial(`Removed ${name}. The change is not in effect yet.`),
+    unless: ({ name, applied }) => !applied && partial(`Removed ${name}. ${notApplied}`),
   },
   addUser: onceApplied(({ name }) => `Added ${name}.`),
-  setUserGroups: onceApplied(({ name }) => `Saved the groups of ${name}.`),
+  setUserGroups: onceApplied(
+    ({ name }) => `Saved the groups of ${name}.`,
+    ({ name }) => `${name} already has these groups.`,
+  ),
   setUserPassword: {
     says: (user) => `Changed the password of ${user.name}. ${connectionsText(user)}`,
     unless: (user) =>
@@ -281,9 +327,16 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   removeUser: onceApplied(({ name }) => `Removed ${name}.`),
 
   createFileSystem: { says: ({ name }) => `Created the file system ${name}.` },
-  createFolder: { says: ({ path }) => `The folder ${path} is ready.` },
+  createFolder: {
+    says: ({ path }) => `The folder ${path} is ready.`,
+    unless: (result) =>
+      result.unchanged && unchanged(`The folder ${result.path} already exists, and keeps its files.`),
+  },
   enableNfs: { says: () => "The NFS service is on.", unless: whereRunning },
-  createExport: { says: ({ pseudo_path }) => `The cluster exports ${pseudo_path}.` },
+  createExport: {
+    says: ({ pseudo_path }) => `The cluster exports ${pseudo_path}.`,
+    unless: (result) => result.unchanged && unchanged(`The cluster already exports ${result.pseudo_path}.`),
+  },
   removeExport: { says: ({ pseudo_path }) => `Removed ${pseudo_path}.` },
 
   connectClient: {
@@ -304,7 +357,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       `Deleted ${name}${snapshots === 0 ? "" : ` and its ${counted(snapshots, "snapshot")}`}.`,
   },
 
-  addAlertChannel: { says: ({ name }) => `The channel ${name} is set up. Choose “Test” to check it.` },
+  addAlertChannel: {
+    says: ({ name }) => `The channel ${name} is set up. Choose “Test” to check it.`,
+    unless: (result) => result.unchanged && unchanged(`The channel ${result.name} already exists.`),
+  },
   removeAlertChannel: { says: ({ name }) => `Removed ${name}.` },
   testAlertChannels: {
     says: (results) =>
@@ -323,6 +379,8 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   resetAccount: { says: (account) => withPending(`${account.name} has a new password.`, account) },
   setAccountRole: {
     says: (account) => withPending(`The role of ${account.name} is now ${account.role}.`, account),
+    unless: (result) =>
+      result.unchanged && unchanged(`The role of ${result.name} is already ${result.role}.`),
   },
   removeAccount: { says: (account) => withPending(`Removed the account ${account.name}.`, account) },
   createPageAuthority: { says: () => "The cluster has a certificate." },
@@ -348,15 +406,25 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       return replaced === 0 && !deleted && unchanged("No file differed from the snapshot.");
     },
   },
-  setSnapshotPolicy: { says: () => "Saved the schedule." },
+  setSnapshotPolicy: {
+    says: () => "Saved the schedule.",
+    unless: (result) => result.unchanged && unchanged("This schedule already applies."),
+  },
   removeSnapshotPolicy: { says: () => "Turned the schedule off. The snapshots are kept." },
 
-  addBackupTarget: { says: addedTarget },
+  addBackupTarget: {
+    says: addedTarget,
+    unless: (result) =>
+      result.unchanged && unchanged(`The target ${result.name} already exists, and keeps its backups.`),
+  },
   addBackupDisk: { says: addedTarget },
   createBackupKey: { says: () => "The cluster has an SSH key for backups." },
   removeBackupTarget: { says: ({ name }) => `Removed ${name}.` },
   removeBackupDisk: { says: ({ disk }) => `Removed the disk ${disk}.` },
-  setBackupPlan: { says: ({ name }) => `Saved the plan of ${name}.` },
+  setBackupPlan: {
+    says: ({ name }) => `Saved the plan of ${name}.`,
+    unless: (result) => result.unchanged && unchanged(`${result.name} already has this plan.`),
+  },
   setBackupCredentials: {
     says: ({ name }, { host_key }) =>
       host_key === undefined
@@ -401,7 +469,7 @@ const routesOfJobs: Readonly<Record<string, PageChange>> = {
 export function outcomeOf<Name extends PageChange>(
   name: Name,
   result: ChangeResult<Name>,
-  request: Request<Name>,
+  request: ChangeRequest<Name>,
   node = "this node",
 ): Outcome {
   return shortfallOf(name, result, request) ?? changed(rules[name].says(result, request, node));
@@ -411,7 +479,7 @@ export function outcomeOf<Name extends PageChange>(
 export function shortfallOf<Name extends PageChange>(
   name: Name,
   result: ChangeResult<Name>,
-  request?: Request<Name>,
+  request?: ChangeRequest<Name>,
 ): Outcome | undefined {
   return rules[name].unless?.(result, request) || undefined;
 }

@@ -2,7 +2,7 @@
 // agree with the cluster's state. The tests run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { password, TrialRun } from "#test/lab/support/changes/trial-run.ts";
-import { keptShare, lastGroup } from "#test/lab/support/changes/trials.ts";
+import { finalGroup, keptShare, lastGroup } from "#test/lab/support/changes/trials.ts";
 import { LabCluster } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
@@ -41,7 +41,19 @@ labSuite("the changes of the web page", () => {
 
   it("gives commands the same outcomes", async () => {
     expect
-      .soft(await cluster.cli(run.pageHost, "share", "create", keptShare, "--user", "bob", "--no-vip"))
+      .soft(
+        await cluster.cli(
+          run.pageHost,
+          "share",
+          "create",
+          keptShare,
+          "--user",
+          "bob",
+          "--no-vip",
+          "--recycle-bin",
+          "7d",
+        ),
+      )
       .toMatchObject({
         exitCode: 0,
         stderr: expect.stringContaining("already exists"),
@@ -66,6 +78,8 @@ labSuite("the changes of the web page", () => {
       { subject: expect.stringMatching(/^bob from /), outcome: "done" },
     ]);
   });
+
+  it("reports the changes that interrupt the services", () => run.tryWhileOn(finalGroup(run.scene)));
 
   it("has recorded each outcome with its reason", () => run.expectHistory());
 });

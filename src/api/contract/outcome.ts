@@ -29,6 +29,14 @@ export const unchanged = (text: string): Outcome => ({ kind: "unchanged", text }
 export const partial = (text: string): Outcome => ({ kind: "partial", text });
 export const failed = (code: string, text: string): Outcome => ({ kind: "failed", text, code });
 
+/** The part of a result that `unchangedFlag` describes. */
+export interface MaybeUnchanged {
+  readonly unchanged?: true | undefined;
+}
+
+export const unchangedIf = (isSame: boolean): { readonly unchanged?: true } =>
+  isSame ? { unchanged: true } : {};
+
 interface CodedError {
   readonly code: string;
   readonly message: string;

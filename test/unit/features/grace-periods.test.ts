@@ -73,13 +73,23 @@ describe("a shorter --keep", () => {
     });
     const call = { cluster: member, daemon: { now, log: { debug: vi.fn() } }, signal } as never;
     let output = "";
+    const unchanged: boolean[] = [];
     for (const step of steps) {
       if (typeof step === "number") clock.day = step;
-      else output = planText(await setPlan({ name, ...step }, call));
+      else {
+        const reply = await setPlan({ name, ...step }, call);
+        unchanged.push(reply.unchanged === true);
+        output = planText(reply);
+      }
       for (const { run } of applyPendingRules(member)) await run(signal);
     }
-    return { output, target: targetNamed(member, name) };
+    return { output, unchanged, target: targetNamed(member, name) };
   }
+
+  it("reports a repeated change as unchanged, but neither a read nor a confirmation", async () => {
+    const { unchanged } = await play([{ keep: "1d" }, { keep: "1d" }, {}, { confirmed: true }]);
+    expect(unchanged).toEqual([false, true, false, false]);
+  });
 
   it.each<[string, Steps<PlanChange>, string]>([
     ["waits", [typo, 6.99], both],

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { disableServiceRequest, placedReport, placementRequest } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
+import { unchangedFlag } from "#api/contract/shape.ts";
 import { clientAddress } from "#features/storage/share-volumes/names.ts";
 import { ipAddress } from "#ids/address.ts";
 import { nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
@@ -105,7 +106,7 @@ export const nfsEndpoints = {
   createExport: {
     summary: "Export a directory of a file system through all NFS gateways",
     body: nfsExportRequest,
-    reply: nfsExportRow,
+    reply: nfsExportRow.extend({ unchanged: unchangedFlag }),
   },
   removeExport: {
     summary: "Remove an NFS export; the files are kept",

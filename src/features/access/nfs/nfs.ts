@@ -1,3 +1,4 @@
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import type { ClusterState } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
@@ -169,7 +170,7 @@ export async function createExport(
   cluster: WritesDocument & KnowsServices & Pick<MemberContext, "deps">,
   request: Shape<typeof nfsExportRequest> & Pick<NfsExport, "ofShare">,
   signal: AbortSignal,
-): Promise<NfsExportRow> {
+): Promise<NfsExportRow & MaybeUnchanged> {
   const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = request;
   const clients = request.clients.includes("*") ? [] : request.clients;
   if (isBehindVirtualIp(virtualIpOf(cluster))) refuseHiddenClients([{ pseudo, clients }]);
@@ -189,7 +190,8 @@ export async function createExport(
   const id = same?.id ?? exportId({ pseudo, fs, path }, new Set(existing.map((one) => one.id)));
   const created: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
   const isUpdate = request.update === true && same?.fs === fs && same.path === path;
-  if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(created))) {
+  const isSame = same !== undefined && JSON.stringify(rowOf(same)) === JSON.stringify(rowOf(created));
+  if (same !== undefined && !isUpdate && !isSame) {
     throw new MicrocephError(
       "NAME_TAKEN",
       `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
@@ -207,7 +209,7 @@ export async function createExport(
   // A share may have been created while Ceph was asked.
   refuseShares();
   exportEntry.put(cluster.document, { ...created, ...(request.ofShare && { ofShare: true }) });
-  return rowOf(created);
+  return { ...rowOf(created), ...unchangedIf(isSame) };
 }
 
 /** Throws NOT_FOUND. @returns the removed export */

@@ -284,7 +284,10 @@ const shareChange = z.object({
 export type ShareChange = Shape<typeof shareChange>;
 
 /** The result of the job that creates home folders. */
-const createdHomes = z.object({ homes: z.array(z.object({ user: z.string(), share: z.string() })) });
+const createdHomes = z.object({
+  homes: z.array(z.object({ user: z.string(), share: z.string() })),
+  unchanged: unchangedFlag,
+});
 export type CreatedHomes = Shape<typeof createdHomes>;
 
 const removedShare = z.object({ name: z.string(), fs: z.string(), used_bytes: z.number().nullable() });
@@ -398,7 +401,7 @@ export const shareEndpoints = {
     summary: "Delete the files in a share's recycle bin",
     params: shareParams,
     body: z.strictObject({ confirmed: flag("agree to delete these files") }),
-    result: z.object({ name: z.string() }),
+    result: z.object({ name: z.string(), unchanged: unchangedFlag }),
   },
   undeleteFile: {
     summary: "Move a file or folder out of a share's recycle bin, without replacing anything",

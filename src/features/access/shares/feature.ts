@@ -1,3 +1,4 @@
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { checkVirtualIp } from "#features/access/ingress/first-gateway.ts";
 import { createUser } from "#features/access/users/creation.ts";
@@ -165,8 +166,10 @@ export const feature: Feature<typeof shareEndpoints> = {
     },
     homeFolders: (_, { cluster }) => ({ enabled: hasHomeFolders(cluster) }),
     setHomeFolders: ({ enabled }, { cluster, join }) => {
-      if (enabled !== hasHomeFolders(cluster)) homeFoldersEntry.put(cluster.document, { isEnabled: enabled });
-      return join(createHomesJob, { users: withoutHome(cluster).map(({ name }) => name) });
+      const isSame = enabled === hasHomeFolders(cluster);
+      if (!isSame) homeFoldersEntry.put(cluster.document, { isEnabled: enabled });
+      const users = withoutHome(cluster).map(({ name }) => name);
+      return join(createHomesJob, { users, ...unchangedIf(isSame && users.length === 0) });
     },
   },
 };

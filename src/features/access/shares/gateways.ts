@@ -1,9 +1,12 @@
 import { provideVirtualIp } from "#features/access/ingress/first-gateway.ts";
 import { nfsKind } from "#features/access/nfs/kind.ts";
 import { configureNfsGateways } from "#features/access/nfs/nfs.ts";
+import { isExportOf } from "#features/access/nfs/share-overlap.ts";
 import { isBehindVirtualIp } from "#features/access/nfs/spec.ts";
+import { exportsOf } from "#features/access/nfs/stored-exports.ts";
 import { configureSmbGateway } from "#features/access/smb/configure.ts";
 import { smbKind } from "#features/access/smb/kind.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import type { CephWork } from "#node/define-job.ts";
 import { specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { waitForService } from "#node/services/service-wait.ts";
@@ -32,6 +35,12 @@ export async function enableGateways(enabled: Enabled, work: CephWork): Promise<
   }
   if (enabled.smb) await waitForService({ service: smbKind.type, after }, atProgress(50, work));
   if (enabled.nfs) await waitForService({ service: nfsKind.type, after }, atProgress(75, work));
+}
+
+/** Which gateways are configured, and the share's NFS exports. The value is only for comparisons. */
+export function howServed(cluster: CephWork["cluster"], share: Share): unknown {
+  const exports = exportsOf(cluster.document.view().services).filter((one) => isExportOf(share, one));
+  return [specOf(cluster, smbKind) !== null, specOf(cluster, nfsKind) !== null, exports];
 }
 
 /** Reports the steps of a part of a job at this point of the whole job. */

@@ -1,6 +1,7 @@
 // A home folder is an ordinary share that admits one user (docs/design/shares.md#groups-and-home-folders).
 
 import { z } from "zod";
+import { unchangedFlag } from "#api/contract/shape.ts";
 import { Exclusive } from "#ceph/disks/exclusive.ts";
 import { smbKind } from "#features/access/smb/kind.ts";
 import { type Account, accountEntry, accountsOf } from "#features/access/users/accounts.ts";
@@ -85,11 +86,11 @@ const turns = new Exclusive();
 
 export const createHomesJob = defineJob({
   kind: "share.create-homes",
-  request: z.object({ users: z.array(z.string()) }),
+  request: z.object({ users: z.array(z.string()), unchanged: unchangedFlag }),
   result: shareEndpoints.setHomeFolders.result,
   memory: homeMemory,
   needs: "ceph",
-  run: async ({ users }, work): Promise<CreatedHomes> => {
+  run: async ({ users, unchanged }, work): Promise<CreatedHomes> => {
     const homes: CreatedHomes["homes"][number][] = [];
     for (const user of users) {
       await turns.run([user], async () => {
@@ -97,7 +98,7 @@ export const createHomesJob = defineJob({
         if (account !== undefined) homes.push({ user, share: await createHome(account, work) });
       });
     }
-    return { homes };
+    return { homes, ...(unchanged && { unchanged }) };
   },
 });
 

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
@@ -72,7 +74,7 @@ import {
 } from "./checks.ts";
 import { type ShareChange, setShareRequest, shareEndpoints } from "./contract.ts";
 import { formerBinEntry, rememberBin } from "./former-bins.ts";
-import { enableGateways, enableVirtualIp } from "./gateways.ts";
+import { enableGateways, enableVirtualIp, howServed } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
 import { changedWithGrace } from "./settings.ts";
@@ -204,11 +206,15 @@ export const setShareJob = defineJob({
     if (hasOneOwner(before) && !hasOneOwner(changed()))
       await ensureSubvolume(work.ceph, changed(), work.signal);
     const stored = changed();
+    // A repeated request can complete an earlier one, which has stored the share but has failed to serve it.
+    const servedBefore = howServed(work.cluster, stored);
     const result = await publish(stored, change, work);
     // The consent also completes a repair that has failed after an earlier command had stored the change.
-    if (change.consent && (change.writer ?? change.squash) !== undefined && hasOneOwner(stored))
-      await repairFiles(stored, work);
-    return result;
+    const isRepair = change.consent && (change.writer ?? change.squash) !== undefined && hasOneOwner(stored);
+    if (isRepair) await repairFiles(stored, work);
+    if (isRepair || change.erasure !== undefined || requestedOn === undefined) return result;
+    const after = [share.parse(stored), howServed(work.cluster, stored)];
+    return { ...result, ...unchangedIf(isDeepStrictEqual([before, servedBefore], after)) };
   },
 });
 

@@ -1,6 +1,7 @@
 // Samba's module `recycle` moves a deleted file into a directory of its share (docs/design/shares.md#the-recycle-bin).
 
 import { z } from "zod";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { runAsAdmin } from "#ceph/command/admin-task.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
@@ -157,7 +158,8 @@ export const emptyBinJob = defineJob({
       failure: `could not empty the recycle bin of ${name}`,
     };
     const call = { deadlineMs: deletionTimeoutMs, signal };
-    recordSize(cluster, share, Number(await runAsAdmin(pathsOf(cluster), task, call)));
-    return { name };
+    const remaining = await runAsAdmin(pathsOf(cluster), task, call);
+    recordSize(cluster, share, Number(remaining ?? 0));
+    return { name, ...unchangedIf(remaining === null) };
   },
 });

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { type Shape, time } from "#api/contract/shape.ts";
+import { type Shape, time, unchangedFlag } from "#api/contract/shape.ts";
 import { groupName, userName } from "#features/storage/share-volumes/user-names.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 
@@ -81,7 +81,7 @@ export const userEndpoints = {
     summary: "Add a user to groups, or remove the user from groups",
     params: userParams,
     body: z.strictObject({ add_groups: groups, remove_groups: groups }),
-    reply: changedUser,
+    reply: changedUser.extend({ unchanged: unchangedFlag }),
   },
   changeUserPassword: {
     summary: "Change a user's password, provided that the current password is right",

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { createHomesJob, hasHomeFolders } from "#features/access/shares/home-folders.ts";
 import { readOnlyReason, untilApplied, untilLoaded } from "#features/access/smb/applied.ts";
 import { defineCondition } from "#health/condition.ts";
@@ -79,8 +81,11 @@ export const feature: Feature<typeof userEndpoints> = {
       await performStep(step, heads, call);
       return {};
     },
-    setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) =>
-      confirmed(changeGroups(call.cluster, name, added, removed), call),
+    setUserGroups: async ({ name, add_groups: added, remove_groups: removed }, call) => {
+      const { groups } = userNamed(call.cluster, name);
+      const user = await confirmed(changeGroups(call.cluster, name, added, removed), call);
+      return { ...user, ...unchangedIf(isDeepStrictEqual(user.groups, groups)) };
+    },
     changeUserPassword: (request, call) => {
       requireFormat(formatOf(call.cluster), formatFor.ownPasswords, "a user's own change of password");
       return confirmedPassword(changeOwnPassword(request, call), call);

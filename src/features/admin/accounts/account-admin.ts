@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { notStarted } from "#api/contract/outcome.ts";
+import { type MaybeUnchanged, notStarted, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { mayRun, say } from "#health/text.ts";
 import { nextVersion } from "#state/secret-store/merging.ts";
@@ -89,10 +89,13 @@ export async function resetAccount(
 export async function setAccountRole(
   { name, role }: { readonly name: string; readonly role: Role },
   { replica, now }: AdminDeps,
-): Promise<ChangedAccount> {
+): Promise<ChangedAccount & MaybeUnchanged> {
   const previous = await accountNamed(name, replica);
   const account = { ...previous, role: { value: role, version: nextVersion(previous.role, now()) } };
-  return { ...rowOf(account), pending_on: await replica.change({ accounts: [account] }) };
+  const pending = await replica.change({ accounts: [account] });
+  // An unreachable member may know another role, which this request overrides.
+  const isSame = previous.role.value === role && pending.length === 0;
+  return { ...rowOf(account), pending_on: pending, ...unchangedIf(isSame) };
 }
 
 /** Throws NOT_FOUND. */

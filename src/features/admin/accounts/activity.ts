@@ -5,6 +5,7 @@ import { codedError } from "#api/envelopes.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   type ChangeName,
+  type ChangeRequest,
   type ChangeResult,
   changeNames,
   hasStartedJob,
@@ -89,9 +90,11 @@ export class Activity {
   }
 
   /** Records a change that was made in a terminal. */
-  recordCommand(route: string, input: RecordedCall["input"]): void {
+  recordCommand(route: string, input: RecordedCall["input"], shortfall?: Outcome): void {
     const described = { account: actors.terminal, action: actionOf(route), subject: subjectOf(input) };
-    this.record({ kind: "change", ...described, outcome: "done" });
+    const change = { kind: "change", ...described, outcome: "done" } as const;
+    if (shortfall === undefined) this.record(change);
+    else void this.#end(this.#entry(change, randomUUID()), shortfall);
   }
 
   /** Records that a user of shares has changed their own password, or has tried to. */
@@ -146,7 +149,8 @@ export class Activity {
       const subject = name === "cancelJob" ? (reply as Job).kind.replace(/[.-]/g, " ") : entry.subject;
       void this.#end(
         { ...entry, subject },
-        shortfallOf(name, reply as ChangeResult<ChangeName>) ?? changed(""),
+        shortfallOf(name, reply as ChangeResult<ChangeName>, input as ChangeRequest<ChangeName>) ??
+          changed(""),
         input,
       );
     }

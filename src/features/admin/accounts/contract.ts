@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { json, name, type Shape, time } from "#api/contract/shape.ts";
+import { json, name, type Shape, time, unchangedFlag } from "#api/contract/shape.ts";
 import { recordedChange } from "#features/cluster/certificates/contract.ts";
 import { userName } from "#features/storage/share-volumes/user-names.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
@@ -66,7 +66,7 @@ export const accountEndpoints = {
     summary: "Change an account's role; the new role also applies to the account's current sessions",
     params: accountParams,
     body: recordedChange.extend({ role }),
-    reply: changedAccount,
+    reply: changedAccount.extend({ unchanged: unchangedFlag }),
   },
   removeAccount: {
     summary: "Remove an account, and end its sessions",

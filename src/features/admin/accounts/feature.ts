@@ -1,4 +1,5 @@
 import { Certificates } from "#features/cluster/certificates/certificates.ts";
+import { type ChangeName, type ChangeResult, shortfallOf } from "#features/outcomes.ts";
 import type { Call } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
 import {
@@ -54,8 +55,8 @@ export const feature: Feature<typeof accountEndpoints> = {
 };
 
 /** Makes a change, and records it in the history unless the web page has done that. */
-async function change<Reply>(
-  route: string,
+async function change<Name extends ChangeName, Reply extends ChangeResult<Name>>(
+  route: Name,
   request: { readonly recorded: boolean },
   { daemon }: Call,
   work: (deps: AdminDeps) => Promise<Reply>,
@@ -63,6 +64,6 @@ async function change<Reply>(
   await daemon.settled();
   const { replica, activity } = daemon.resident(Accounts);
   const reply = await work({ replica, now: () => daemon.now() });
-  if (!request.recorded) activity.recordCommand(route, request);
+  if (!request.recorded) activity.recordCommand(route, request, shortfallOf(route, reply));
   return reply;
 }

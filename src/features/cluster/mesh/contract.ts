@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { admission, admissionMode, founder, meshStatus, selfStatus } from "#api/contract/mesh-status.ts";
-import { name, nodeReference, type Shape } from "#api/contract/shape.ts";
+import { name, nodeReference, type Shape, unchangedFlag } from "#api/contract/shape.ts";
 
 const approveRequest = z
   .strictObject({ nodes: z.array(nodeReference).max(1000).default([]), all: z.boolean().default(false) })
@@ -94,7 +94,7 @@ export const meshEndpoints = {
   setAdmission: {
     summary: "Set how the cluster admits new nodes",
     body: admissionRequest,
-    reply: admission,
+    reply: admission.extend({ unchanged: unchangedFlag }),
   },
   founding: {
     summary:

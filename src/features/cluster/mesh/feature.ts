@@ -1,3 +1,4 @@
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { withFailedSystemDisks } from "#features/cluster/services/system-disk/watch.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
@@ -90,9 +91,10 @@ export const feature: Feature<typeof meshEndpoints> = {
       const lasts = mode !== "auto" || forever === true;
       const ms = forSeconds === undefined ? dayMs : forSeconds * 1000;
       const until = lasts ? null : new Date(daemon.now() + ms).toISOString();
+      const before = admissionOf(cluster);
       cluster.document.setAdmission(mode, until, { isChosen: mode === "auto" });
       cluster.wake("admission");
-      return admissionOf(cluster);
+      return { ...admissionOf(cluster), ...unchangedIf(mode !== "auto" && mode === before.mode) };
     },
     founding: (_, { daemon: { cluster } }) => ({ founders: cluster && unconfirmedFounders(cluster) }),
     endFounding: ({ confirmed }, { cluster, signal }) => endFounding(cluster, confirmed, signal),

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, name, type Shape } from "#api/contract/shape.ts";
+import { flag, name, type Shape, unchangedFlag } from "#api/contract/shape.ts";
 
 const shutdownPlan = z.object({
   members: z.array(name).describe("the members that would shut down"),
@@ -50,7 +50,7 @@ export const shutdownEndpoints = {
   },
   cancelShutdown: {
     summary: "Start the daemons that a shutdown has stopped, on all running members",
-    result: z.null(),
+    result: z.object({ unchanged: unchangedFlag }).nullable(),
   },
   shutdownStage: {
     summary: "The stage that this member has reached in a shutdown of the cluster",

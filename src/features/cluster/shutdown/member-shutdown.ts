@@ -195,12 +195,14 @@ export class MemberShutdown implements Resident {
     await this.#departure.stopping;
   }
 
-  /** Start the stopped daemons again. Idempotent. */
-  async cancel(): Promise<void> {
+  /** Starts the stopped daemons again. Returns false if this member was not shutting down. */
+  async cancel(): Promise<boolean> {
+    const wasStopping = this.#current !== null || this.#departure !== null;
     await this.#interrupt();
     this.#current = null;
     this.#departure = null;
     await runnerOf(runtimeOf(this.#node)).resume();
+    return wasStopping;
   }
 
   async #stopInOrder(

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { MaybeUnchanged } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { begunMemory, defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
@@ -37,7 +38,7 @@ function refuseResumption(work: MemberWork & Remembers<z.infer<typeof begunMemor
   work.remember({ begun: true });
 }
 
-/** One step on one member. Its result is true if the host is powering off. */
+/** One step on one member. Its result is true if the host is powering off, or if there was nothing to cancel. */
 export const shutdownStepJob = defineJob({
   kind: "cluster.shutdown-step",
   topic: null,
@@ -49,8 +50,8 @@ export const shutdownStepJob = defineJob({
     refuseResumption(work);
     const shutdown = work.daemon.resident(MemberShutdown);
     if (step === "power-off") return shutdown.powerOff();
+    if (step === "cancel") return !(await shutdown.cancel());
     if (step === "prepare") shutdown.prepare();
-    else if (step === "cancel") await shutdown.cancel();
     else if (step === "leave") await shutdown.leave();
     else await shutdown.stopDaemons();
     return false;
@@ -136,11 +137,12 @@ export const cancelShutdownJob = defineJob({
   request: z.object({}),
   result: shutdownEndpoints.cancelShutdown.result,
   needs: "member",
-  run: async (_, work): Promise<null> => {
+  run: async (_, work): Promise<MaybeUnchanged | null> => {
     work.report(10, "starting the daemons on all members");
     const outcomes = await onMembers(reachableMembers(work.cluster), "cancel", work);
     const problems = outcomes.flatMap(({ problem }) => problem ?? []);
-    if (problems.length === 0) return null;
+    if (problems.length === 0)
+      return outcomes.every(({ result }) => result === true) ? { unchanged: true } : null;
     throw new MicrocephError(
       "PROGRAM_FAILED",
       `The daemons could not be started on some members. Restart these members: ${problems.join("; ")}`,

@@ -2,7 +2,16 @@ import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { memberStatus, presence } from "#api/contract/mesh-status.ts";
 import { outlook } from "#api/contract/outlook.ts";
-import { flag, name, nodeReference, refusal, type Shape, text, time } from "#api/contract/shape.ts";
+import {
+  flag,
+  name,
+  nodeReference,
+  refusal,
+  type Shape,
+  text,
+  time,
+  unchangedFlag,
+} from "#api/contract/shape.ts";
 import { disconnectClients } from "#features/cluster/config/contract.ts";
 import { ipAddress } from "#ids/address.ts";
 import { label, plainName } from "#ids/label.ts";
@@ -220,7 +229,7 @@ export const clusterEndpoints = {
   cancelRemoval: {
     summary: "Cancel a removal; roles that have already moved are not moved back",
     body: z.strictObject({ node: nodeReference }),
-    reply: removalReply,
+    reply: removalReply.extend({ unchanged: unchangedFlag }),
   },
   takeBack: {
     summary:

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { isUnanswered } from "#ceph/command/arguments.ts";
 import { quorumSize } from "#ceph/plan/quorum.ts";
@@ -366,15 +367,18 @@ export async function cancelRemoval(
   cluster: MemberContext,
   node: string,
   signal: AbortSignal,
-): Promise<RemovalReply> {
+): Promise<RemovalReply & MaybeUnchanged> {
   const { id, name, handle } = memberNamed(cluster, node);
+  const { removals } = cluster.document.view();
+  const wasLeaving =
+    leavingNow(cluster)(id) !== null || osdsOf(cluster, id).some(({ uuid }) => removals[uuid] !== undefined);
   if (expelledBy(cluster.journal.entries()).has(id))
     await requestExpulsion(cluster, { peer: id, leaving: null }, signal);
   cluster.document.setSetting(revokeSetting(handle), null);
   recordUnrotated(cluster, handle, null);
   cancelMemberRemoval(cluster, id);
   await cancelOnLeader(cluster, requestFor("cancelRemoval", { node: id }), signal);
-  return { name, id };
+  return { name, id, ...unchangedIf(!wasLeaving) };
 }
 
 /** False while a leader that this member cannot reach might go on with the removal. */

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, text, time } from "#api/contract/shape.ts";
+import { flag, type Shape, text, time, unchangedFlag } from "#api/contract/shape.ts";
 import { channels } from "./channels.ts";
 import { architecture, build, sha256 } from "./release-list.ts";
 
@@ -141,7 +141,7 @@ export const releaseEndpoints = {
         .nullable()
         .optional(),
     }),
-    reply: updateOffer,
+    reply: updateOffer.extend({ unchanged: unchangedFlag }),
   },
   setUpdateSource: {
     summary: "Set or remove the repository and the key that the members trust. The web page cannot call this",

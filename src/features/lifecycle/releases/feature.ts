@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { Feature } from "#node/feature.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
@@ -64,8 +66,10 @@ export const feature: Feature<typeof releaseEndpoints> = {
       return join(checkJob, request);
     },
     setUpdatePolicy: (changes, { cluster }) => {
+      const before = updateOffer(cluster);
       setPolicy(cluster, changes);
-      return updateOffer(cluster);
+      const offer = updateOffer(cluster);
+      return { ...offer, ...unchangedIf(isDeepStrictEqual(offer, before)) };
     },
     setUpdateSource: (request, { cluster }) => {
       setSource(cluster, request);

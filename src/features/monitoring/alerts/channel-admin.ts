@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
 import { recommend, run, say, withCommand } from "#health/text.ts";
@@ -83,11 +84,13 @@ export class ChannelAdmin {
   }
 
   /** Resolves when the other senders have been given the destination. Throws USAGE or NAME_TAKEN. */
-  async add(name: string, destination: Destination): Promise<ChannelStatus> {
+  async add(name: string, destination: Destination): Promise<ChannelStatus & MaybeUnchanged> {
     checkDestination(destination);
-    const channel = this.#existing(name, destination) ?? this.#create(name, destination);
+    const existing = this.#existing(name, destination);
+    const channel = existing ?? this.#create(name, destination);
     await this.#deps.destinations.spread();
-    return this.#statusOf(channel, (await this.#deps.dispatcher.synchronise()).replies);
+    const { replies } = await this.#deps.dispatcher.synchronise();
+    return { ...this.#statusOf(channel, replies), ...unchangedIf(existing !== undefined) };
   }
 
   /** Throws NOT_FOUND. */

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { name, type Shape, text, time } from "#api/contract/shape.ts";
+import { name, type Shape, text, time, unchangedFlag } from "#api/contract/shape.ts";
 
 export const maxChannels = 16;
 export const maxNotices = 128;
@@ -128,7 +128,7 @@ export const alertEndpoints = {
   addAlertChannel: {
     summary: "Add an alert channel",
     body: z.strictObject({ ...named.shape, ...destination.shape }),
-    reply: channel,
+    reply: channel.extend({ unchanged: unchangedFlag }),
   },
   removeAlertChannel: { summary: "Remove an alert channel", params: named, reply: named },
   testAlertChannels: {

@@ -1,5 +1,6 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { listLocalOsds, readyMarker } from "#ceph/daemons/osd/osd.ts";
 import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
 import { say, withCommand, worded } from "#health/text.ts";
@@ -29,8 +30,9 @@ export const feature: Feature<typeof crashEndpoints> = {
   endpoints: crashEndpoints,
   handlers: {
     archiveCrashes: async (_, { cluster, signal }) => {
+      const reports = await commandsOf(cluster).run(["crash", "ls-new"], { signal });
       await commandsOf(cluster).run(["crash", "archive-all"], { signal });
-      return {};
+      return unchangedIf(Array.isArray(reports) && reports.length === 0);
     },
   },
   conditions: (node, { members }) => {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, time } from "#api/contract/shape.ts";
+import { flag, type Shape, time, unchangedFlag } from "#api/contract/shape.ts";
 import { fileList, listedDirectory } from "#features/storage/snapshots/contract.ts";
 import { keepRule } from "./saving/keep-rule.ts";
 
@@ -145,6 +145,7 @@ const changedTarget = backupTarget.extend({
     })
     .optional()
     .describe("present if the request has set or confirmed a shorter `keep`"),
+  unchanged: unchangedFlag,
 });
 export type ChangedTarget = Shape<typeof changedTarget>;
 
@@ -385,7 +386,10 @@ export const dataBackupEndpoints = {
   addBackupTarget: {
     summary: "Add a backup target, and create a repository if the location has none",
     body: z.strictObject({ name: targetName, ...repositoryFields }),
-    reply: backupTarget.extend({ created: z.boolean().describe("false if the repository existed") }),
+    reply: backupTarget.extend({
+      created: z.boolean().describe("false if the repository existed"),
+      unchanged: unchangedFlag,
+    }),
   },
   backupDisks: {
     summary: "The disks of this member that can become a backup target",

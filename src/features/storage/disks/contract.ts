@@ -2,7 +2,7 @@ import { z } from "zod";
 import { availableDisk, configuredDisk, inventoryDisk, nodeInventory } from "#api/contract/disks.ts";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { outlook } from "#api/contract/outlook.ts";
-import { flag, refusal, type Shape, text } from "#api/contract/shape.ts";
+import { flag, refusal, type Shape, text, unchangedFlag } from "#api/contract/shape.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { singleRestartRequest } from "#features/cluster/permits/contract.ts";
 import { classPlan } from "#features/storage/pools/contract.ts";
@@ -192,7 +192,7 @@ export type OsdSize = Shape<typeof osdSize>;
 
 const osdActionRequest = z.strictObject({});
 
-const osdResult = z.object({ osd: z.number(), warning: z.string().optional() });
+const osdResult = z.object({ osd: z.number(), warning: z.string().optional(), unchanged: unchangedFlag });
 export type OsdResult = Shape<typeof osdResult>;
 
 export const diskEndpoints = {

@@ -1,8 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { z } from "zod";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
-import { controlOsd, type OsdAction, rotateOsdKey } from "#ceph/daemons/osd/osd-control.ts";
+import { controlOsd, type OsdAction, reportOsds, rotateOsdKey } from "#ceph/daemons/osd/osd-control.ts";
 import { inheritZeroings } from "#ceph/daemons/osd/osd-erase.ts";
 import { removeRemains } from "#ceph/daemons/osd/osd-remains.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "#ceph/disks/disks.ts";
@@ -146,6 +147,11 @@ const controlJob = (
     run: async ({ osd, ...permission }, tools) => {
       if (action === "restart" && (await wasRestarted(tools, { kind: "osd", osd })))
         return controlOsdHere("start", osdId(osd), tools);
+      if (action === "start") {
+        const before = (await reportOsds(tools.cluster.deps.cephNode.deps)).find((one) => one.osd === osd);
+        const wasRunning = before?.state === "running" && before.reason === null;
+        return { ...(await controlOsdHere(action, osdId(osd), tools)), ...unchangedIf(wasRunning) };
+      }
       if (action === "restart" || action === "rekey") {
         const permit = await permitRestart(tools, { kind: "osd", osd }, permission);
         await permit?.confirm(tools.signal);

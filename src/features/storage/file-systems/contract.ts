@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, text } from "#api/contract/shape.ts";
+import { flag, type Shape, text, unchangedFlag } from "#api/contract/shape.ts";
 import { newPoolName, removal } from "#features/storage/pools/contract.ts";
 import { storageFields, storageSummary } from "#features/storage/pools/storage-contract.ts";
 
@@ -57,7 +57,7 @@ export const fileSystemEndpoints = {
       "Create a directory (a subvolume group, mode 777) without mounting the file system. If the directory exists, nothing is changed",
     params: fileSystemParams,
     body: z.strictObject({ folder: z.string().regex(folderName.pattern, folderName.rule) }),
-    reply: z.object({ path: z.string() }),
+    reply: z.object({ path: z.string(), unchanged: unchangedFlag }),
   },
   removeFileSystem: {
     summary:

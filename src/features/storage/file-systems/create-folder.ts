@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { isRefusal } from "#ceph/command/arguments.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
@@ -13,7 +14,7 @@ export async function createFolder(
   ceph: Pick<CephCommands, "run">,
   { name, folder }: { readonly name: string; readonly folder: string },
   signal: AbortSignal,
-): Promise<{ readonly path: string }> {
+): Promise<MaybeUnchanged & { readonly path: string }> {
   const call = { deadlineMs: callMs, signal };
   const there = groups.parse(
     await whileLoading(() => ceph.run(["fs", "subvolumegroup", "ls", name], call), signal).catch(
@@ -25,8 +26,8 @@ export async function createFolder(
       },
     ),
   );
+  const exists = there.some((one) => one.name === folder);
   // For one that exists, `create` would reset its owner and mode.
-  if (!there.some((one) => one.name === folder))
-    await ceph.run(["fs", "subvolumegroup", "create", name, folder, "--mode=777"], call);
-  return { path: `/volumes/${folder}` };
+  if (!exists) await ceph.run(["fs", "subvolumegroup", "create", name, folder, "--mode=777"], call);
+  return { path: `/volumes/${folder}`, ...unchangedIf(exists) };
 }

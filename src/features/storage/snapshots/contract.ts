@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, type Shape, text, time } from "#api/contract/shape.ts";
+import { flag, type Shape, text, time, unchangedFlag } from "#api/contract/shape.ts";
 import { filePath, newSnapshotName, origin, snapshotName } from "./names.ts";
 import { keepText } from "./scheduling/retention.ts";
 import { slowerInterval } from "./scheduling/stored-outage.ts";
@@ -204,7 +204,7 @@ export const snapshotEndpoints = {
       ),
       confirmed: flag("agree that the policy removes existing snapshots"),
     }),
-    reply: policyRow,
+    reply: policyRow.extend({ unchanged: unchangedFlag }),
   },
   removeSnapshotPolicy: {
     summary: "Remove a snapshot policy, which ends its schedule; the existing snapshots are kept",

@@ -116,16 +116,22 @@ def expire(client: Any, directory: bytes, sweep: Sweep, arrived: float = 0) -> i
 
 
 @admin.with_mount()
-def run_on_bin(client: Any, request: dict[str, Any]) -> int:
-    """The share's directory is the root of the mount, so nothing else can be deleted."""
+def run_on_bin(client: Any, request: dict[str, Any]) -> int | None:
+    """Returns the size of what is left, or None if the bin was to be emptied and had no entries.
+
+    The share's directory is the root of the mount, so nothing else can be deleted.
+    """
+    is_emptied = request["action"] == "empty"
     path = child(b"/", request["bin"])
     status = status_of(client, path)
     # An NFS client could replace the bin with a symbolic link to other files.
     if status is None or not stat.S_ISDIR(status.st_mode):
-        return 0
+        return None if is_emptied else 0
+    if is_emptied and not names_in(client, path):
+        return None
     began = int(time.time())
     [last_expiry] = read_record(client, path, LAST_EXPIRY, 1)
-    sweep = Sweep(request["before"], request["action"] == "empty", last_expiry)
+    sweep = Sweep(request["before"], is_emptied, last_expiry)
     remaining = expire(client, path, sweep)
     if not sweep.is_emptied:
         write_record(client, path, LAST_EXPIRY, began)

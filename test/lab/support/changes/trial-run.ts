@@ -8,6 +8,7 @@ import type { LabCluster } from "../cluster.ts";
 import { PageCaller } from "./page-caller.ts";
 import {
   concurrentGroups,
+  deletedFiles,
   type Effect,
   keptFile,
   keptShare,
@@ -47,7 +48,7 @@ export class TrialRun {
   static async prepare(cluster: LabCluster, nodes: readonly string[]): Promise<TrialRun> {
     const { lab } = cluster;
     await lab.run("n1", ["microceph", "user", "add", "bob"], { input: `${password}\n` });
-    await cluster.run("n1", "share", "create", keptShare, "--user", "bob", "--no-vip");
+    await cluster.run("n1", "share", "create", keptShare, "--user", "bob", "--no-vip", "--recycle-bin", "7d");
     const host = ((await lab.get("n1", "/1.0/services/smb")) as PlacedReport).nodes[0]?.node ?? "";
     const { ip: address } = await lab.node(host);
     const pageHost = nodes.find((node) => node !== host) ?? host;
@@ -58,7 +59,10 @@ export class TrialRun {
       "-U",
       `bob%${password}`,
       "-c",
-      `put /etc/passwd "${keptFile}"`,
+      [
+        ...[keptFile, ...deletedFiles].map((file) => `put /etc/passwd "${file}"`),
+        ...deletedFiles.map((file) => `del "${file}"`),
+      ].join("; "),
     ]);
     for (const name of ["kept", "spare-1", "spare-2"])
       await cluster.run(pageHost, "snapshot", "create", keptShare, name);
@@ -71,7 +75,19 @@ export class TrialRun {
     const server = await webhookServer(lab, host);
     const osd = (await page.ask("diskHealth")).find(({ node }) => node === host)?.osd ?? -1;
     const { fs } = await page.ask("share", { name: keptShare });
-    const scene = { round: 1, host, address, osd, webhook: server.url, fs, snapshot: "kept" } as const;
+    await page.change("connectClient", { kind: "linux", name: "guest", size: 2 ** 26 });
+    await page.change("disconnectClient", { name: "guest" });
+    const { name = "", id = "" } = (await page.ask("images")).images[0] ?? {};
+    const scene = {
+      round: 1,
+      host,
+      address,
+      osd,
+      webhook: server.url,
+      fs,
+      snapshot: "kept",
+      image: { name, id },
+    } as const;
     return new TrialRun(page, pageHost, scene, server);
   }
 

@@ -14,6 +14,8 @@ export interface Scene {
   /** The file system and a snapshot of the share `keptShare`, which has the file `keptFile`. */
   readonly fs: string;
   readonly snapshot: string;
+  /** A virtual disk of 64 MiB that no client uses. */
+  readonly image: { readonly name: string; readonly id: string };
 }
 
 /** The reply of a view has, or lacks, an object with these fields. */
@@ -47,6 +49,8 @@ export type Trial = {
 
 export const keptShare = "Fotos Señora";
 export const keptFile = "Résumé Final.txt";
+/** These files of `keptShare` are in its recycle bin. */
+export const deletedFiles = ["Über Uns.txt", "Old Menü.txt"] as const;
 export const passphrase = "a long backup passphrase";
 const password = "a long test password";
 
@@ -80,15 +84,22 @@ function shares({ round, snapshot }: Scene): Trial[] {
       call: "setShare",
       input: { name, quota_bytes: 2 ** 28 },
       effect: listed({ name, quota_bytes: 2 ** 28 }),
-      twice: repeatable,
+      twice: onceOnly,
       gone: noShare,
     },
     { call: "repairShare", input: { name, consent: true }, twice: needless, gone: noShare },
-    { call: "emptyRecycleBin", input: { name, confirmed: true }, twice: repeatable, gone: noShare },
+    { call: "emptyRecycleBin", input: { name, confirmed: true }, twice: needless, gone: noShare },
+    {
+      call: "undeleteFile",
+      input: { name: keptShare, path: deletedFiles[0] },
+      twice: once,
+      gone: noShare,
+    },
+    { call: "emptyRecycleBin", input: { name: keptShare, confirmed: true }, twice: onceOnly, gone: noShare },
     {
       call: "setSnapshotPolicy",
       input: { target, keep: "48h,14d,9w,7mo", confirmed: true },
-      twice: repeatable,
+      twice: onceOnly,
       gone: noTarget,
     },
     { call: "removeSnapshotPolicy", input: { target }, twice: once, gone: noTarget },
@@ -139,7 +150,7 @@ function people({ round }: Scene): Trial[] {
       call: "setUserGroups",
       input: { name, add_groups: ["kids"] },
       effect: { view: "users", has: { name, groups: ["kids"] } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: nobody,
     },
     { call: "setUserPassword", input: { name, password: `${password} 2` }, twice: repeatable, gone: nobody },
@@ -154,7 +165,7 @@ function people({ round }: Scene): Trial[] {
       call: "setHomeFolders",
       input: { enabled: false },
       effect: { view: "homeFolders", has: { enabled: false } },
-      twice: repeatable,
+      twice: needless,
       gone: namesNothing,
     },
     {
@@ -169,7 +180,7 @@ function people({ round }: Scene): Trial[] {
       call: "setAccountRole",
       input: { name, role: "viewer" },
       effect: { view: "accounts", has: { name, role: "viewer" } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: nobody,
     },
     {
@@ -258,12 +269,12 @@ function clients({ round, fs }: Scene): Trial[] {
       gone: nobody,
     },
     { call: "createFileSystem", input: { name: fs }, twice: refused, gone: namesNothing },
-    { call: "createFolder", input: { name: fs, folder }, twice: repeatable, gone: { name: "gone" } },
+    { call: "createFolder", input: { name: fs, folder }, twice: onceOnly, gone: { name: "gone" } },
     {
       call: "createExport",
       input: exported,
       effect: { view: "exports", has: { pseudo_path } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: { pseudo_path: "/other", path: "/volumes/gone" },
     },
     {
@@ -272,6 +283,26 @@ function clients({ round, fs }: Scene): Trial[] {
       effect: { view: "exports", lacks: { pseudo_path } },
       twice: once,
       gone: { pseudo_path: "/gone" },
+    },
+  ];
+}
+
+function images({ image }: Scene): Trial[] {
+  const [size, successor] = [2 ** 27, { id: "0123456789ab" }];
+  return [
+    {
+      call: "growImage",
+      input: { ...image, size },
+      effect: { view: "images", has: { ...image, bytes: size } },
+      twice: onceOnly,
+      gone: successor,
+    },
+    {
+      call: "removeImage",
+      input: { ...image, confirmed: true },
+      effect: { view: "images", lacks: image },
+      twice: once,
+      gone: successor,
     },
   ];
 }
@@ -287,7 +318,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       input: { name, url: `/mnt/${name}`, passphrase },
       on: host,
       effect: { view: "backupTargets", has: { name } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: namesNothing,
       off: "failed",
     },
@@ -310,9 +341,11 @@ function backups({ round, host, address }: Scene): Trial[] {
       call: "setBackupPlan",
       input: { ...nas, limit_bytes: 2 ** 30 + round },
       effect: { view: "backupTargets", has: { limit_bytes: 2 ** 30 + round } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: nobody,
     },
+    // Only a server has credentials; see sftp-faults.test.ts and backup-servers.test.ts.
+    { call: "setBackupCredentials", input: { ...nas, region: "eu-west-1" }, twice: refused, gone: nobody },
     { call: "testBackupPassphrase", input: { ...nas, passphrase }, twice: repeatable, gone: nobody },
     { call: "runBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "failed" },
     { call: "verifyBackup", input: nas, on: host, twice: repeatable, gone: nobody, off: "failed" },
@@ -350,7 +383,7 @@ function settings({ round, webhook }: Scene): Trial[] {
       call: "addAlertChannel",
       input: { name, kind: "webhook", url: webhook },
       effect: { view: "alertChannels", has: { name } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: namesNothing,
     },
     { call: "testAlertChannels", input: { name }, twice: repeatable, gone: nobody, off: "failed" },
@@ -379,14 +412,14 @@ function settings({ round, webhook }: Scene): Trial[] {
       call: "setAdmission",
       input: { mode: "closed" },
       effect: { view: "admission", has: { mode: "closed" } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: namesNothing,
     },
     {
       call: "setAdmission",
       input: { mode: "approve" },
       effect: { view: "admission", has: { mode: "approve" } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: namesNothing,
     },
     { call: "inviteMachine", input: {}, twice: repeatable, gone: namesNothing },
@@ -402,13 +435,13 @@ function settings({ round, webhook }: Scene): Trial[] {
       call: "setUpdatePolicy",
       input: { isHeld: true },
       effect: { view: "updateOffer", has: { isHeld: true } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: namesNothing,
     },
     { call: "cancelRollout", input: {}, twice: needless, gone: namesNothing },
     { call: "undoUpdate", input: {}, twice: refused, gone: namesNothing },
     { call: "createPageAuthority", input: {}, twice: repeatable, gone: namesNothing },
-    { call: "archiveCrashes", input: {}, twice: repeatable, gone: namesNothing },
+    { call: "archiveCrashes", input: {}, twice: needless, gone: namesNothing },
     { call: "repairCopies", input: {}, twice: needless, gone: namesNothing },
     { call: "raiseFullRatio", input: { seconds: 60 }, twice: refused, gone: namesNothing },
     { call: "restoreFullRatio", input: {}, twice: needless, gone: namesNothing },
@@ -437,10 +470,10 @@ function machines({ host, osd }: Scene): Trial[] {
       gone: noNode,
       off: "partial",
     },
-    { call: "cancelRemoval", input: node, twice: repeatable, gone: noNode },
+    { call: "cancelRemoval", input: node, twice: needless, gone: noNode },
     { call: "takeBack", input: node, twice: refused, gone: noNode, off: "failed" },
-    { call: "cancelShutdown", input: {}, twice: repeatable, gone: namesNothing },
-    { call: "startOsd", input: disk, on: host, twice: repeatable, gone: noDisk, off: "failed" },
+    { call: "cancelShutdown", input: {}, twice: needless, gone: namesNothing },
+    { call: "startOsd", input: disk, on: host, twice: needless, gone: noDisk, off: "failed" },
     { call: "restartOsd", input: disk, on: host, twice: takesMinutes, gone: noDisk, off: "failed" },
     {
       call: "restartService",
@@ -498,25 +531,41 @@ function machines({ host, osd }: Scene): Trial[] {
   ];
 }
 
+/** These trials restart or stop what the others use. They run last, and only on one node. */
+export function finalGroup({ address }: Scene): Trial[] {
+  const vip = address.replace(/\d+$/, "200/24");
+  return [
+    { call: "upgrade", input: {}, twice: needless, gone: namesNothing },
+    { call: "enableIngress", input: { vip }, twice: ["changed"], gone: namesNothing },
+    { call: "enableGateway", input: { https: true }, twice: ["changed"], gone: namesNothing },
+    { call: "replacePageAuthority", input: {}, twice: repeatable, gone: namesNothing },
+    {
+      call: "shutDownCluster",
+      input: { keep_power: true },
+      effect: { view: "shutdownStage", has: { stage: "monitors" } },
+      twice: ["changed"],
+      gone: namesNothing,
+    },
+    {
+      call: "cancelShutdown",
+      input: {},
+      effect: { view: "shutdownStage", has: { stage: null } },
+      twice: onceOnly,
+      gone: namesNothing,
+    },
+  ];
+}
+
 const needsSystemd = { excuse: "The hosts of a lab have neither systemd nor a package." };
 
 /** The trials of a group run in order. */
-export const concurrentGroups = { shares, people, buckets, clients, backups, settings };
+export const concurrentGroups = { shares, people, buckets, clients, images, backups, settings };
 export const lastGroup = machines;
 
 export const excused: Readonly<Partial<Record<PageChange, string>>> = {
   endFounding: "A cluster has one founding period; see founding-period.test.ts.",
-  shutDownCluster: "It ends the lab; see shutdown.test.ts.",
-  upgrade: "It needs two releases of Ceph; see page-updates.test.ts.",
   checkForUpdate: "It needs a server with releases; see page-updates.test.ts.",
   offerPackage: "It needs an installed package; see test/package.",
   runUpdate: "It needs an installed package; see page-updates.test.ts.",
-  enableGateway: "It restarts the gateways that the other trials use; see bucket-https.test.ts.",
-  replacePageAuthority: "It restarts the gateways that the other trials use; see s3-certificates.test.ts.",
-  enableIngress: "It moves the gateways that the other trials use; see virtual-ip-faults.test.ts.",
-  setBackupCredentials: "It needs a backup server; see sftp-faults.test.ts and backup-servers.test.ts.",
-  growImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
-  removeImage: "It needs the ID that Ceph has given to an image; see page-storage.test.ts.",
-  undeleteFile: "It needs a file that an SMB client has deleted; see lost-and-found.test.ts.",
   enableNfs: "No screen makes this call.",
 };

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { unchangedIf } from "#api/contract/outcome.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { dayMs } from "#features/storage/snapshots/scheduling/periods.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
@@ -55,8 +57,15 @@ export async function setPlan(
   call: Parameters<typeof listBackups>[1],
 ): Promise<ChangedTarget> {
   const { cluster, daemon, join } = call;
-  const before = formerRule(targetNamed(cluster, name).plan);
-  const row = targetRow(cluster, changePlan(cluster, name, change, daemon.now()), daemon.now());
+  const { plan } = targetNamed(cluster, name);
+  const before = formerRule(plan);
+  const target = changePlan(cluster, name, change, daemon.now());
+  // A request without fields only reads the plan.
+  const isChange = Object.values(change).some((value) => value !== undefined && value !== false);
+  const row = {
+    ...targetRow(cluster, target, daemon.now()),
+    ...unchangedIf(isChange && isDeepStrictEqual(target.plan, plan)),
+  };
   const { keep } = row.plan;
   const isShorter = longerRule(before, keep) !== longerRule(keep, keep);
   if (!isShorter || (change.keep === undefined && !change.confirmed)) return row;

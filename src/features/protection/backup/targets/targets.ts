@@ -1,4 +1,6 @@
 import { randomBytes } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Call } from "#node/call.ts";
@@ -164,7 +166,7 @@ export async function addTarget(
     ...given
   }: Credentials & Pick<Secrets, "host_keys"> & { readonly name: string; readonly url: string },
   call: Pick<Call, "cluster" | "ceph" | "daemon" | "signal">,
-): Promise<BackupTarget & { created: boolean }> {
+): Promise<BackupTarget & MaybeUnchanged & { created: boolean }> {
   const { cluster, daemon } = call;
   const location = parseLocation(url);
   checkCredentials(location, given);
@@ -192,6 +194,10 @@ export async function addTarget(
   const isStored = [old, next].includes(secrets.passphrase);
   // All that can fail comes before the change, so that an error means that the target was not added.
   const stored = await secretsOfDisks(call, before ? disksOf(before) : []);
+  const isSame =
+    known !== undefined &&
+    before?.id === id &&
+    isDeepStrictEqual(stored.get(id), JSON.parse(JSON.stringify(secrets)));
   if (!isStored) {
     await storeSecrets(call, id, secrets);
     stored.set(id, secrets);
@@ -232,7 +238,7 @@ export async function addTarget(
       ),
     );
   }
-  return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
+  return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created, ...unchangedIf(isSame) };
 }
 
 interface OpenedRepository {

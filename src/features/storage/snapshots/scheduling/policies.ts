@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { ShareRef, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
@@ -53,7 +55,7 @@ export async function setPolicy(
   requested: Target,
   request: { readonly keep: string; readonly confirmed: boolean },
   signal: AbortSignal,
-): Promise<PolicyRow> {
+): Promise<PolicyRow & MaybeUnchanged> {
   const source = await resolveSource(cluster, requested, signal);
   const { target } = source;
   const keep = parseKeep(request.keep);
@@ -80,7 +82,14 @@ export async function setPolicy(
   const notBefore = isRunning ? before.notBefore : 0;
   store(cluster, target, { fs, keep: formatKeep(keep), notBefore, ...(identity && { identity }) });
   const problem = (isRunning && findProblem(services, target)?.reason) || null;
-  return { target: targetText(target), keep: formatKeep(keep), every: intervalOf(keep), problem };
+  const isSame = isRunning && isDeepStrictEqual(findPolicy(cluster.document.view().services, target), before);
+  return {
+    target: targetText(target),
+    keep: formatKeep(keep),
+    every: intervalOf(keep),
+    problem,
+    ...unchangedIf(isSame),
+  };
 }
 
 /** Returns false if the target has no policy. */

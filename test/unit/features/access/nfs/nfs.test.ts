@@ -168,7 +168,7 @@ describe("exports", () => {
     const made = await createExport(cluster, asked, signal);
     expect(made).toEqual(asked);
     const kept = services[exportKey("/home")];
-    expect(await createExport(cluster, asked, signal)).toEqual(asked);
+    expect(await createExport(cluster, asked, signal)).toEqual({ ...asked, unchanged: true });
     expect(services).toEqual({ [exportKey("/home")]: kept });
     await expect(createExport(cluster, { ...asked, read_only: true }, signal)).rejects.toMatchObject({
       code: "NAME_TAKEN",

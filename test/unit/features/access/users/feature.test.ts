@@ -49,3 +49,11 @@ it("refuses a user's own change while an earlier gateway would keep the former p
   const change = { ...request, current_password: "the old password" };
   expect(() => feature.handlers.changeUserPassword(change, callWithGateway({}))).toThrow("format 7");
 });
+
+it("reports that a user already has the groups", async () => {
+  const call = callWithGateway({ shares: [] });
+  const add = async (group: string): Promise<unknown> =>
+    (await feature.handlers.setUserGroups({ name: "alice", add_groups: [group], remove_groups: [] }, call))
+      .unchanged;
+  expect([await add("kids"), await add("kids"), await add("chess")]).toEqual([undefined, true, undefined]);
+});

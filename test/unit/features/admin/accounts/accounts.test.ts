@@ -62,6 +62,14 @@ it.each([
   expect(stepOfCode(secret, "２８７０８２", seconds * 1_000)).toBeNull();
 });
 
+it("reports a repeated role as unchanged, unless an unreachable member may know another role", async () => {
+  const repeat = async (): Promise<unknown> =>
+    (await setAccountRole({ name: "alice", role: "viewer" }, n2)).unchanged;
+  expect([await repeat(), await repeat()]).toEqual([undefined, true]);
+  n1.isOnline = false;
+  expect(await repeat()).toBeUndefined();
+});
+
 it("accepts a session on every member, with the account's present role, until it expires", async () => {
   const [short, long] = [await signIn(n1), await signIn(n1, { stay: true })];
   n1.isOnline = false;

@@ -423,7 +423,9 @@ describe("a channel's URL", () => {
   });
 
   it("is not replaced by adding the name again", async () => {
-    await world.finish(world.n2.admin.add("hook", { kind: "webhook", url }));
+    expect(await world.finish(world.n2.admin.add("hook", { kind: "webhook", url }))).toMatchObject({
+      unchanged: true,
+    });
     await expect(world.n2.admin.add("hook", { kind: "webhook", url: `${url}2` })).rejects.toMatchObject({
       code: "NAME_TAKEN",
     });
