@@ -7,6 +7,7 @@ from ..ceph import metadata as cephfs_metadata
 from ..shares.repaired import REPAIR_MARK, repair_mark, repaired_mode, repaired_names
 from ..snapshots.names import FORK_PREFIX, Naming
 from ..snapshots.paths import is_present
+from .deep_trees import entries_from
 
 
 def adapt_top(tree: str, has_new_writer: bool) -> None:
@@ -21,10 +22,7 @@ def adapt_top(tree: str, has_new_writer: bool) -> None:
 
 def repair_tree(tree: str, naming: Naming, owner: int) -> None:
     """Idempotent."""
-    pending = [tree]
-    while pending:
-        path = pending.pop()
-        status = os.lstat(path)
+    for _, path, status in entries_from(tree):
         mode = repaired_mode(status.st_mode, status.st_uid, owner)
         if mode is not None:
             if not stat.S_ISLNK(status.st_mode):
@@ -32,7 +30,6 @@ def repair_tree(tree: str, naming: Naming, owner: int) -> None:
             cephfs_metadata.chown(path, owner, owner, follow_symlinks=False)
         if stat.S_ISDIR(status.st_mode):
             repair_names(path, status, naming)
-            pending += (f"{path}/{name}" for name in os.listdir(path))
 
 
 def repair_names(directory: str, status: os.stat_result, naming: Naming) -> None:

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator
 from ..runner import ProgramFailed, Request
 from ..snapshots.names import DAMAGED_SUFFIX
 from ..timestamps import seconds_of
+from .deep_trees import entries_from
 from .doubtful_files import read_times
 from .stored import DIGEST_BYTES, DigestSet, Node, digest_of, listed_name, new_checksums, nodes, stored_checksums
 from .streams import whole_output
@@ -69,20 +70,20 @@ def original_sizes(request: Request) -> DigestSet | None:
 
 def mark_damaged(target: str, paths: list[str], root: str, expected: DigestSet) -> Iterator[str]:
     """Renames the damaged files at or below the snapshot's `paths`, which were restored to `target`, and names them."""
-    pending = list(paths)
-    while pending:
-        path = pending.pop()
-        status, shown = os.lstat(target + path), posixpath.relpath(path, root)
+    for full_path, short, status in (entry for top in paths for entry in entries_from(target + top)):
+        path = full_path.removeprefix(target)
+        # An interrupted run has marked this file already.
+        if path.endswith(DAMAGED_SUFFIX) and path not in paths:
+            continue
+        shown = posixpath.relpath(path, root)
         if stat.S_ISDIR(status.st_mode):
-            names = sorted(name for name in os.listdir(target + path) if not name.endswith(DAMAGED_SUFFIX))
-            pending += (f"{path}/{name}" for name in reversed(names))
-            if digest_with(path, len(names)) not in expected:
+            if digest_with(path, sum(not name.endswith(DAMAGED_SUFFIX) for name in os.listdir(short))) not in expected:
                 yield f"{shown}/"
         elif stat.S_ISREG(status.st_mode) and digest_with(path, status.st_size) not in expected:
             try:
-                os.rename(target + path, target + path + DAMAGED_SUFFIX)
+                os.rename(short, short + DAMAGED_SUFFIX)
             except OSError as error:
                 if error.errno != errno.ENAMETOOLONG:
                     raise
-                os.unlink(target + path)
+                os.unlink(short)
             yield shown
