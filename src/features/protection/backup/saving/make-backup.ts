@@ -155,6 +155,7 @@ type Show = (fraction: number, detail: string, bytes?: number) => void;
 class BackupRun {
   readonly #work: BackupWork;
   readonly #inventory: Inventory;
+  #latestInventory: Inventory;
   readonly #previous: History["newest"];
   /** The newest copy that each source, or else its name, had before this run. */
   readonly #lastCopies = new Map<BackupSource, Entry | undefined>();
@@ -176,6 +177,7 @@ class BackupRun {
   constructor(work: BackupWork, inventory: Inventory, history: History, progress: BackupProgress) {
     this.#work = work;
     this.#inventory = inventory;
+    this.#latestInventory = inventory;
     this.#previous = history.newest;
     this.#catalogStoredAt = work.now();
     const { entries = [], stages = [], failures = [] } = history.newest?.catalog ?? {};
@@ -232,8 +234,14 @@ class BackupRun {
         signal.throwIfAborted();
         const error = asFullTarget(thrown, repository.url);
         if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
-        const namesFiles = isMicrocephError(error) && error.data.namesFiles === true;
-        this.#failures.push({ source, error: messageOf(error), ...(namesFiles && { names_files: true }) });
+        const { namesFiles, mayBeDeleted } = isMicrocephError(error) ? error.data : {};
+        const failure = {
+          source,
+          error: messageOf(error),
+          ...(namesFiles === true && { names_files: true }),
+        };
+        if (mayBeDeleted === true && (await this.#isDeleted(one))) this.#markDeleted(one);
+        else this.#failures.push(failure);
       }
       this.#pending.shift();
       if (this.#needsCatalogAfter(one)) await this.#storeCatalog();
@@ -242,6 +250,28 @@ class BackupRun {
     report(95, "storing the catalog");
     const { addedBytes } = this.#progress;
     return { ...(await this.#storeCatalog()), addedBytes, isContinued: this.#isContinued };
+  }
+
+  /** True if a backup that began now would find the source under no name, and no other source under its name. */
+  async #isDeleted({ source, sourceId }: BackupSource): Promise<boolean> {
+    const isAbsentFrom = ({ sources, failures }: Inventory): boolean =>
+      !failures.some((failure) => matches(source, failure.source)) &&
+      !sources.some((one) => one.source === source || (sourceId !== undefined && one.sourceId === sourceId));
+    // One listing serves all sources that were deleted together.
+    if (!isAbsentFrom(this.#latestInventory))
+      this.#latestInventory = await this.#work.inventory(this.#previous?.catalog);
+    return isAbsentFrom(this.#latestInventory);
+  }
+
+  #markDeleted({ source, sourceId }: BackupSource): void {
+    const isOwn = (copy: Entry): boolean =>
+      sourceId === undefined
+        ? copy.source === source && !this.#inventory.sources.some((one) => one.sourceId === sourceIdOf(copy))
+        : copy.sourceId === sourceId;
+    const copies = this.#history.copies.map((copy) =>
+      isOwn(copy) ? { ...copy, sourceId: sourceIdOf(copy), removed: true } : copy,
+    );
+    this.#history = { ...this.#history, copies };
   }
 
   #rankOf(one: BackupSource): number {

@@ -140,20 +140,22 @@ export function withIdentity(work: Work, listed: BackupSource): BackupSource {
     ...listed,
     ...recordedOrigin(work.cluster.document.view().services, listed.source, listed.sourceId),
     save: async (saving) => {
-      const replaced = new MicrocephError(
-        "BACKUP_INCOMPLETE",
-        "it was deleted or replaced during the backup",
-      );
+      const goneError = (id: string | undefined): MicrocephError => {
+        const text = `it was ${id === undefined ? "deleted or renamed" : "replaced"} during the backup`;
+        // Monitors that were rebuilt do not know a file system whose data still exists.
+        const mayBeDeleted = id === undefined && listed.definition.kind !== "fs";
+        return new MicrocephError("BACKUP_INCOMPLETE", text, { data: { mayBeDeleted } });
+      };
       const saved = await listed.save(saving).catch(async (error: unknown) => {
         if (concernsTarget(error)) throw error;
         // Any error: the failure of the backup itself is reported then.
         const id = await presentId(work, listed).catch(() => null);
-        throw id === undefined ? replaced : error;
+        throw id === undefined ? goneError(id) : error;
       });
       // A source that returns its ID has looked it up after its last read.
       const sourceId = saved.sourceId ?? (await presentId(work, listed));
       if (sourceId !== undefined && sourceId === (listed.sourceId ?? sourceId)) return { ...saved, sourceId };
-      throw replaced;
+      throw goneError(sourceId);
     },
   };
 }
