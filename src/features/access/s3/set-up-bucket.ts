@@ -2,9 +2,11 @@ import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { checkVirtualIp, provideVirtualIp } from "#features/access/ingress/first-gateway.ts";
+import { createFirstStorage } from "#features/storage/pools/first-disks.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { hostsOf, specOf } from "#node/services/placed-report.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
 import { waitForService } from "#node/services/service-wait.ts";
@@ -18,6 +20,7 @@ import { hasGateway, radosgwAdminOf } from "./radosgw-admin.ts";
 import { type S3Users, s3UsersOf } from "./s3-users.ts";
 
 const gatewayStartTimeoutMs = 120_000;
+const viewTimeoutMs = 5_000;
 
 const bucketSetup = z.object({ name: z.string(), owner: z.string(), vip: z.string().optional() });
 type BucketSetup = Shape<typeof bucketSetup>;
@@ -31,14 +34,23 @@ export async function checkBucketSetup(
   const { cluster, signal } = call;
   await checkVirtualIp(request.vip, call);
   if (hasGateway(cluster)) return refuseForeignBucket(request, call);
-  const { storageReady, health } = cluster.cephView;
-  // A gateway would wait for ever on pools that accept no data. A disk that is only down does not prevent writes.
-  if (!storageReady && health !== null && health.osds.up === health.osds.total) {
-    throw new MicrocephError("OSD_NEEDED", "the cluster has too few disks to store all copies of a bucket", {
-      hint: "Add more disks with `microceph disk add`, then create the bucket again.",
-    });
-  }
+  if (lacksDisks(cluster))
+    await createFirstStorage(commandsOf(cluster), {}, () => requireDisks(cluster), signal);
   if (!isPlaced(cluster)) await assertPackages(cluster, s3Kind, gatewayRequest(cluster), signal);
+}
+
+/** A gateway would wait for ever on pools that accept no data. A disk that is only down does not prevent writes. */
+function lacksDisks({ cephView: { answers, storageReady, health } }: MemberContext): boolean {
+  return answers && !storageReady && health !== null && health.osds.up === health.osds.total;
+}
+
+/** Throws OSD_NEEDED. The cached view may be older than the newest disk. */
+async function requireDisks(cluster: MemberContext): Promise<void> {
+  await cluster.cephView.renewed(viewTimeoutMs);
+  if (!lacksDisks(cluster)) return;
+  throw new MicrocephError("OSD_NEEDED", "the cluster has too few disks to store all copies of a bucket", {
+    hint: "Add more disks with `microceph disk add`, then create the bucket again.",
+  });
 }
 
 /** Every step does nothing if its result exists, so the job can run again from the start. Its result has no key. */

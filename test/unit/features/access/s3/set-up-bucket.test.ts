@@ -1,5 +1,8 @@
-import { expect, it } from "vitest";
-import { createWithOwner } from "#features/access/s3/set-up-bucket.ts";
+import { expect, it, onTestFinished, vi } from "vitest";
+import * as admin from "#features/access/s3/radosgw-admin.ts";
+import { checkBucketSetup, createWithOwner } from "#features/access/s3/set-up-bucket.ts";
+import * as packages from "#node/services/service-packages.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 
 const request = { name: "photos", owner: "alice" };
 const firstRun = { memory: null, remember: () => undefined, signal: new AbortController().signal };
@@ -58,3 +61,32 @@ it.each([
     expect((await createWithOwner(users, request, { ...firstRun, memory })).unchanged).toBe(expected);
   },
 );
+
+/** Checks a request on a cluster whose cached view shows its storage as ready after some renewals. */
+function checkWith(osds: number, renewalsUntilReady: number): Promise<void> {
+  vi.spyOn(admin, "hasGateway").mockReturnValue(false);
+  vi.spyOn(packages, "assertPackages").mockResolvedValue();
+  onTestFinished(() => void vi.restoreAllMocks());
+  let renewals = 0;
+  const cephView = {
+    answers: true,
+    health: { osds: { up: osds, total: osds } },
+    get storageReady() {
+      return renewals >= renewalsUntilReady;
+    },
+    renewed: async () => void (renewals += 1),
+  };
+  const commands = { pools: async () => [], osdTree: async () => ({ osds: Array(osds).fill({}) }) };
+  const document = { view: () => ({ services: {} }) };
+  const cluster = partialMember({ cephView, document, deps: { cephNode: { commands } } });
+  const call = partial<Parameters<typeof checkBucketSetup>[1]>({ cluster, signal: firstRun.signal });
+  return checkBucketSetup({ ...request, vip: "none" }, call);
+}
+
+it("accepts a bucket directly after the first disk, while the number of copies is being chosen", async () => {
+  await expect(checkWith(1, 2)).resolves.toBeUndefined();
+});
+
+it("refuses a bucket at once in a cluster without disks", async () => {
+  await expect(checkWith(0, 2)).rejects.toMatchObject({ code: "OSD_NEEDED" });
+});
