@@ -24,6 +24,8 @@ const delays = {
   mirrorGrace: { real: 600_000, short: 60_000 },
   /** How long a backup waits for data that Ceph cannot read, before it reports the source as failed. */
   unreadableSource: { real: 600_000, short: 30_000 },
+  /** How long an SFTP server may leave all requests unanswered, before it is reported as hanging. */
+  silentServer: { real: 600_000, short: 60_000 },
 } as const;
 
 export function policyDelayMs(name: keyof typeof delays): number {

@@ -59,6 +59,13 @@ export const refusals: readonly Refusal[] = [
     fault: "key-refused",
     cause: "the server does not accept the cluster's SSH key",
   },
+  {
+    url: sftp,
+    text: /^ssh: .*has not answered any request/,
+    fault: "hung",
+    cause: "the server hangs",
+    quotes: true,
+  },
   { url: server, text: deletionDenied, fault: "undeletable", cause: undeletableCause },
   {
     url: sftp,

@@ -170,7 +170,7 @@ export class Repository {
       "--json",
       ...(this.#usesCache ? [] : ["--no-cache"]),
       ...(limit === null ? [] : [`--limit-upload=${limit}`, `--limit-download=${limit}`]),
-      ...(this.ssh ? ["--option", `sftp.args=${this.ssh.resticArguments}`] : []),
+      ...(this.ssh ? ["--option", `sftp.command=${this.ssh.relay.command}`] : []),
       ...args,
     ];
   }
@@ -189,6 +189,7 @@ export class Repository {
       ...(secrets.secret_key !== undefined && { AWS_SECRET_ACCESS_KEY: secrets.secret_key }),
       ...(secrets.region !== undefined && { AWS_DEFAULT_REGION: secrets.region }),
       ...this.#olderSignature,
+      ...this.ssh?.relay.env,
     };
   }
 

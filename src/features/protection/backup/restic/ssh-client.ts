@@ -2,7 +2,10 @@ import { hash } from "node:crypto";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { readFileIfPresent } from "#files/atomic-file.ts";
+import { durationInWords } from "#ids/duration.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import { runProgram } from "#process/run-program.ts";
+import { taskCommand } from "#python/task.ts";
 import { type SftpAddress, sftpAddressOf } from "../targets/sftp-address.ts";
 
 interface SshSecrets {
@@ -54,9 +57,22 @@ export class SshClient {
     return ["-F", "/dev/null", "-i", this.#keyFile, ...options.flatMap((one) => ["-o", one])];
   }
 
-  /** The value of restic's option `sftp.args`. */
-  get resticArguments(): string {
-    return ["-E", this.#log, ...this.#arguments()].map((one) => `'${one}'`).join(" ");
+  /** The value of restic's option `sftp.command`, and the variables that this command needs. */
+  get relay(): { readonly command: string; readonly env: Record<string, string> } {
+    const { user, host, port } = this.#address;
+    const timeoutMs = policyDelayMs("silentServer");
+    const server = ["-l", user, "-p", String(port), "-s", "--", host, "sftp"];
+    const settings = {
+      command: ["ssh", "-E", this.#log, ...this.#arguments(), ...server],
+      log: this.#log,
+      timeout_seconds: timeoutMs / 1000,
+      complaint: `it has not answered any request for a file for ${durationInWords(timeoutMs)}`,
+    };
+    const argv = ["env", "MICROCEPH_TASK_REQUEST={}", ...taskCommand("backup.sftp_relay:relay")];
+    return {
+      command: argv.map((one) => `'${one}'`).join(" "),
+      env: { MICROCEPH_SFTP_RELAY: JSON.stringify(settings) },
+    };
   }
 
   /** Returns the errors of ssh as one complaint, if there are any, and empties its log. */

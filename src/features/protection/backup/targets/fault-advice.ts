@@ -26,6 +26,7 @@ const freeSpace = ({ kind }: Place): Text =>
 
 const steps = {
   offline: () => say`check that the server is switched on and connected, and that its service is running`,
+  hung: () => say`on the server, check the disk that holds the backups, or restart the server`,
   "no-sftp": ({ url }) => say`on the server, turn SFTP on for the user ${sftpAddressOf(url).user}`,
   "key-refused": ({ url }, key) =>
     say`on the server, add this line to the file ~/.ssh/authorized_keys of the user ${sftpAddressOf(url).user}: ${delimited(key)}`,
