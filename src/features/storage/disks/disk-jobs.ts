@@ -34,6 +34,7 @@ import { isClusterEncrypted } from "./adding/inherited-encryption.ts";
 import { type JoinPlan, keepEmpty, prepareForDisks } from "./adding/joining-disks.ts";
 import { systemReader } from "./bound-disks.ts";
 import { diskEndpoints, type OsdResult } from "./contract.ts";
+import { reservationAgainst } from "./replacing/reservations.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const refreshTimeoutMs = 1_000;
@@ -64,6 +65,7 @@ export const addDisksJob = defineJob({
         isClusterEncrypted: () => isClusterEncrypted(cluster, call),
         newUuid: randomUUID,
         inspect: (path) => statDisk(path),
+        reservationOf: (path) => reservationAgainst(tools.id, path, daemon.jobs.list()),
         reader: systemReader,
         survey: async () => surveyDisks(await daemon.diskOwners(), systemDeps, spinUpMs),
         readTable: (path) => readTable(path, { run: runProgram }),

@@ -7,9 +7,7 @@ import type { NodeContext, Resident } from "#node/node-context.ts";
 import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 import { addRequest } from "./adding/add-request.ts";
 import { addDisksJob } from "./disk-jobs.ts";
-import { addFirstJob } from "./replacing/add-first.ts";
-import { replacementKind } from "./replacing/repeated-replacement.ts";
-import { replacementRequest } from "./replacing/replacement-check.ts";
+import { reservedBy, reservedReason } from "./replacing/reservations.ts";
 
 const mostReserved = 64;
 
@@ -26,12 +24,8 @@ export function reservationsOf(
   jobs: readonly Pick<JobRecord, "kind" | "state" | "request">[],
 ): Reservation[] {
   const reservations = jobs.flatMap(({ kind, state, request }): Reservation[] => {
-    if (state !== "running") return [];
-    if (kind === replacementKind || kind === addFirstJob.kind) {
-      const { osd = null, disks = [] } = replacementRequest.safeParse(request).data ?? {};
-      return disks.map(({ path }) => ({ path, replaces: osd }));
-    }
-    const addition = kind === addDisksJob.kind ? addRequest.safeParse(request).data : undefined;
+    if (state !== "running" || kind !== addDisksJob.kind) return reservedBy({ kind, state, request });
+    const addition = addRequest.safeParse(request).data;
     // An expression binds every disk that it might choose.
     if (addition === undefined || addition.dryRun || addition.specs.length === 0) return [];
     return (addition.disks ?? []).map(({ path }) => ({ path, replaces: null }));
@@ -46,10 +40,7 @@ export function withReservations(
   return disks.map((disk) => {
     const found = reservations.find(({ path }) => path === disk.path);
     if (found === undefined || !(disk.available || disk.wipeable)) return disk;
-    const reason =
-      found.replaces === null
-        ? "is being added"
-        : `is reserved for the replacement of disk ${found.replaces}`;
+    const reason = found.replaces === null ? "is being added" : reservedReason(found.replaces);
     return { ...disk, available: false, wipeable: false, reasons: [reason] };
   });
 }

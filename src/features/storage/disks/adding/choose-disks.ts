@@ -17,6 +17,8 @@ export interface ChooseDeps {
   readonly inspect: (path: string) => Promise<DiskInfo>;
   /** All whole disks of this node. */
   readonly survey: () => Promise<readonly SurveyedDisk[]>;
+  /** Why another job needs the disk with this stable path; null if none does. */
+  readonly reservationOf?: (path: string) => string | null;
   readonly readTable: (path: string) => Promise<PartitionTable | undefined>;
   readonly patternTest: PatternTest;
   /** The short name of this node, which `@host` matches. */
@@ -38,7 +40,7 @@ export interface Choice extends DesiredDisks {
 export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promise<Choice> {
   if (request.osdMatch !== null) return chooseMatching(request, request.osdMatch, deps);
   if (request.allAvailable) {
-    const free = (await deps.survey()).filter(({ reasons }) => reasons.length === 0);
+    const free = (await surveyWithReservations(deps)).filter(({ reasons }) => reasons.length === 0);
     const wanted = free.map((disk) => fromSurvey(disk, deps.newUuid()));
     return { wanted, refused: [], carriers: [], devices: [] };
   }
@@ -55,7 +57,7 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
           wanted.push({ uuid: deps.newUuid(), osd: null, spec: spec.spec, source, wal: null, db: null });
         }
       } else {
-        const { path, bytes, disk, backingFile } = await deps.inspect(spec.path);
+        const { path, bytes, disk, backingFile } = await inspectUnreserved(spec.path, deps);
         if (wanted.some(({ source }) => source.kind === "device" && source.path === path)) {
           throw new MicrocephError("DISK_IN_USE", `${spec.path} is specified twice`, { data: { path } });
         }
@@ -67,6 +69,21 @@ export async function chooseDisks(request: AddRequest, deps: ChooseDeps): Promis
     }
   }
   return { wanted, refused, carriers, devices: [] };
+}
+
+/** Throws DISK_IN_USE. */
+async function inspectUnreserved(named: string, deps: ChooseDeps): Promise<DiskInfo> {
+  const info = await deps.inspect(named);
+  const reason = deps.reservationOf?.(info.path);
+  if (reason == null) return info;
+  throw new MicrocephError("DISK_IN_USE", `${named} ${reason}`, { data: { path: info.path } });
+}
+
+async function surveyWithReservations(deps: ChooseDeps): Promise<SurveyedDisk[]> {
+  return (await deps.survey()).map((disk) => {
+    const reason = deps.reservationOf?.(disk.device.stablePath);
+    return reason == null ? disk : { ...disk, reasons: [reason], wipeable: false, partitioned: false };
+  });
 }
 
 /** Plans the new OSD's WAL and DB partitions on the disks that held the old OSD's partitions. Throws DISK_FULL. */
@@ -115,11 +132,11 @@ function fromSurvey({ device }: SurveyedDisk, uuid: string): DesiredOsd {
 /** The device that the request names for the WAL or the database of its single OSD. */
 async function namedAux(request: AuxRequest | null, deps: ChooseDeps): Promise<DesiredAux | null> {
   if (request?.from.kind !== "device") return null;
-  return { kind: "device", path: (await deps.inspect(request.from.path)).path };
+  return { kind: "device", path: (await inspectUnreserved(request.from.path, deps)).path };
 }
 
 async function chooseMatching(request: AddRequest, osdMatch: string, deps: ChooseDeps): Promise<Choice> {
-  const disks = await deps.survey();
+  const disks = await surveyWithReservations(deps);
   const usable = ({ reasons, wipeable }: SurveyedDisk, wipe: boolean): boolean =>
     reasons.length === 0 || (wipe && wipeable);
   const matched = matching(osdMatch, disks, request.wipe, deps);

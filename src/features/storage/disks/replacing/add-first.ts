@@ -16,6 +16,7 @@ import { removeDiskJob } from "../removing/disk-removal.ts";
 import { planAddFirst } from "./add-first-check.ts";
 import { type DiskReplacementRequest, replacementRequest } from "./replacement-check.ts";
 import { bindReplacement, proveNewDisk } from "./replacement-disks.ts";
+import { addFirstKind } from "./reservations.ts";
 
 const callMs = 60_000;
 
@@ -33,7 +34,7 @@ type Memory = z.infer<typeof memorySchema>;
 
 /** It has its own kind, because a `disk.replace` job resumes by erasing the old disk first. */
 export const addFirstJob = defineJob({
-  kind: "disk.replace-add-first",
+  kind: addFirstKind,
   request: replacementRequest,
   result: diskEndpoints.replaceDisk.result,
   memory: memorySchema,
