@@ -1,9 +1,11 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
 import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import { forgetCopies } from "#control/crush/copy-records.ts";
 import { desiredSpec } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { withoutDownReplicas } from "#features/storage/capacity/stored-bytes.ts";
 import { counted } from "#ids/counted.ts";
 import { defineJob, type Remembers } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
@@ -51,7 +53,13 @@ export async function usageOf(
   call: CallOptions,
 ): Promise<ReadonlyMap<string, number> | null> {
   if (!(await ceph.mgrStat(call)).available) return null;
-  return ceph.poolUsage(call).catch(() => null);
+  const read = async (): Promise<ReadonlyMap<string, number>> => {
+    if ((await ceph.osdTree(call)).osds.every(({ up }) => up)) return ceph.poolUsage(call);
+    const reported = await readSnapshot(ceph, { ...call, brief: true });
+    const { pools } = await withoutDownReplicas(ceph, reported, call);
+    return new Map(pools.map(({ name, storedBytes }) => [name, storedBytes]));
+  };
+  return read().catch(() => null);
 }
 
 /** Throws DATA_LOSS_UNCONFIRMED. */

@@ -1,7 +1,11 @@
 import { expect, it, vi } from "vitest";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import * as snapshots from "#ceph/placement/read-snapshot.ts";
 import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { overcommitWarning } from "#features/storage/capacity/overcommit.ts";
 import { withoutDownReplicas } from "#features/storage/capacity/stored-bytes.ts";
+import { usageOf } from "#features/storage/pools/pools.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { gib, snapshotOf } from "#test/support/placement.ts";
 
 const healthy = await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data" }] });
@@ -29,6 +33,18 @@ it.each([
 ])("counts the stored bytes %s", async (_, reported, state, expected) => {
   const { pools } = await withoutDownReplicas(reporting(), failed(reported, state), {});
   expect(pools[0]?.storedBytes).toBe(expected);
+});
+
+it("lists the pools without the last report of a failed OSD", async () => {
+  const snapshot = failed(240, "active+undersized+degraded");
+  using _ = vi.spyOn(snapshots, "readSnapshot").mockResolvedValue(snapshot);
+  const ceph = partial<CephCommands>({
+    ...reporting(),
+    mgrStat: async () => ({ available: true }),
+    osdTree: async () => ({ osds: [{ up: true }, { up: false }] }),
+    poolUsage: async () => new Map([["data", 240]]),
+  });
+  expect((await usageOf(ceph, {}))?.get("data")).toBe(160);
 });
 
 it("asks Ceph nothing while all OSDs are up", async () => {
