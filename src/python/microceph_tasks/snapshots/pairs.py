@@ -34,9 +34,13 @@ class Live(NamedTuple):
             yield Live(descriptor, before, (*self.path, name))
 
 
-def fork_of(naming: Naming, entry: Entry) -> Entry | None:
-    """The file that holds the resource fork of a name, if it exists."""
-    name = naming.fork_name(entry.name)
+def fork_of(naming: Naming, entry: Entry, prefix_length: int = 0) -> Entry | None:
+    """The file that holds the resource fork of a name, if it exists.
+
+    `prefix_length` is the length of a prefix that the recycle bin has put before both the file's and the fork's name.
+    """
+    unprefixed = naming.fork_name(entry.name[prefix_length:])
+    name = None if unprefixed is None else entry.name[:prefix_length] + unprefixed
     status = None if name is None else Entry(entry.directory, name).status()
     return None if name is None or status is None or is_directory(status) else Entry(entry.directory, name)
 

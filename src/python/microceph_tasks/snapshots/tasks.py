@@ -196,8 +196,9 @@ class Tasks:
                 way.append(present or folder)
                 parent = stack.enter_context(opened(parent, way[-1]))
             beside = self._request["beside"]["directory" if is_directory(source.status()) else "file"]
-            names = (source.name[self._request["prefixLength"] :], beside)
-            fork = fork_of(self._naming, source)
+            prefix_length = self._request["prefixLength"]
+            names = (source.name[prefix_length:], beside)
+            fork = fork_of(self._naming, source) or fork_of(self._naming, source, prefix_length)
 
             def is_free(name: str) -> bool:
                 needed = [name, fork and self._naming.fork_name(name)]

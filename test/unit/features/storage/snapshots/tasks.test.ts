@@ -670,6 +670,13 @@ describe("a move out of the recycle bin", () => {
     expect(shell("cd live/My*/Day*; cat ZOË Beside.txt ._Beside.txt")).toBe("older\nold\nfork");
   });
 
+  it("takes the fork of a numbered copy along", () => {
+    shell(`echo older-fork >'live/${bin}/My Trip/Day 1/Copy #7 of ._Zoë'`);
+    undelete("My Trip/Day 1/Copy #7 of Zoë", 11);
+    expect(shell("cd live/My*/Day*; cat Zoë ._Zoë")).toBe("older\nolder-fork");
+    expect(shell(`LC_ALL=C ls -A 'live/${bin}/My Trip/Day 1' | wc -l`)).toBe("2");
+  });
+
   it("replaces no resource fork", () => {
     shell("mkdir -p 'live/My Trip/Day 1'; echo other >'live/My Trip/Day 1/._Zoë'");
     expect(undelete("My Trip/Day 1/Zoë")).toEqual({ result: "My Trip/Day 1/Beside.txt" });
