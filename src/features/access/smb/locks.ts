@@ -6,6 +6,7 @@ const lockedFile = z.object({
   service_path: z.string(),
   filename: z.string(),
   fileid: z.object({ inode: z.number() }).optional(),
+  num_pending_deletes: z.number().default(0),
   opens: z.record(
     z.string(),
     z.object({
@@ -35,13 +36,15 @@ export function writtenFilesIn(locks: unknown, isLeftOut?: (file: LockedFile) =>
 
 /**
  * Whether a client can reclaim the file from the next gateway, whichever locks it takes until then. Samba drops a handle
- * with byte-range locks if it lacks a write lease, or if another handle has locks too. Time Machine gives up after 30
- * seconds, and at once if certain requests were unanswered.
+ * with byte-range locks if it lacks a write lease, or if another handle has locks too. It also drops the handle of a
+ * file that is to be deleted on closing. Time Machine gives up after 30 seconds, and at once if certain requests were
+ * unanswered.
  */
 export function survivesHandover(
-  { service_path, opens }: LockedFile,
+  { service_path, opens, num_pending_deletes }: LockedFile,
   shares: readonly Pick<ServedShare, "path" | "timeMachine">[],
 ): boolean {
+  if (num_pending_deletes > 0) return false;
   const [first, ...others] = Object.values(opens);
   const isTimeMachine = shares.some(({ path, timeMachine }) => timeMachine && path === service_path);
   return Boolean(first?.caching?.HANDLE && first.caching.WRITE) && others.length === 0 && !isTimeMachine;

@@ -21,3 +21,15 @@ it.each<[string, string, string[], boolean]>([
   const endangered = writtenFilesIn(locks, (file) => survivesHandover(file, shares));
   expect(endangered).toEqual(isEndangered ? [{ directory: service_path, file: "Crème.accdb" }] : []);
 });
+
+it("counts a writer with a full lease as endangered if its file is to be deleted on closing", () => {
+  const open = {
+    access_mask: { WRITE_DATA: true, APPEND_DATA: false },
+    caching: { WRITE: true, HANDLE: true },
+  };
+  const file = { service_path: "/volumes/Büro Daten", filename: "Crème.tmp", num_pending_deletes: 1 };
+  const locks = { open_files: { one: { ...file, opens: { open } } } };
+  expect(writtenFilesIn(locks, (one) => survivesHandover(one, shares))).toMatchObject([
+    { file: "Crème.tmp" },
+  ]);
+});
