@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { RemovedShare } from "#features/access/shares/contract.ts";
-import type { FoundFiles } from "#features/protection/backup/contract.ts";
+import type { BackupContents, BackupRow, FoundFiles } from "#features/protection/backup/contract.ts";
 import type { SnapshotList } from "#features/storage/snapshots/contract.ts";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
@@ -30,7 +30,9 @@ rootSuite("lost files on one node", "mounts", () => {
     host = new BackupHost(lab, "n1");
     smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
     await cluster.run("n1", "cluster", "bootstrap");
-    await cluster.run("n1", "disk", "add", ...(await lab.disk("n1", "1G", 1)));
+    const [disk] = await lab.disk("n1", "1G", 1);
+    // The bucket is requested before the cluster has chosen its number of copies.
+    await host.sh(`microceph disk add ${disk}; microceph s3 bucket create receipts --owner zoe --no-vip`);
     await addUser(lab, "n1", "alice");
     await host.sh("microceph share create docs --recycle-bin 7d; echo text >/run/text");
   }, 600_000);
@@ -99,6 +101,23 @@ for length in range(28, 255, 8): open("f" * length, "w").close()`;
     expect(Number(await host.inFiles("copy", longest))).toBeGreaterThan(4000);
     await host.inFiles("docs", "mv Deep*/*/*/* Shorter; sync .");
     await host.sh("microceph backup target set usb --exclude share:copy; microceph backup run");
+  });
+
+  it("counts a share and an image that are deleted during a backup as deleted", async () => {
+    await host.sh(`microceph share create 'Zoë Tmp'; microceph pool create vms; rbd pool init vms
+      rbd create 'vms/Old Disk' --size 4M; microceph backup run`);
+    // This keeps the backup at its first source, which is the cluster's own settings, after it has listed all sources.
+    await host.sh(`microceph backup run >/run/backup.log 2>&1 & backup=$!
+      until restic=$(pgrep -f '^restic .* backup .*cluster[.]backup$'); do kill -0 $backup; sleep 0.02; done
+      kill -STOP $restic
+      rbd rm 'vms/Old Disk' && microceph share remove 'Zoë Tmp' || true
+      kill -CONT $restic; wait $backup || { cat /run/backup.log >&2; false; }`);
+    const [newest] = await host.json<BackupRow[]>("backup list");
+    const { sources } = await host.json<BackupContents>(`backup list --backup ${newest?.id}`);
+    expect(sources.filter(({ removed }) => removed).map(({ source }) => source)).toEqual([
+      "share:Zoë Tmp",
+      "image:vms/Old Disk",
+    ]);
   });
 
   it("purges snapshots while data is moving, and says that their space returns later", async () => {

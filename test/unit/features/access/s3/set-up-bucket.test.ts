@@ -74,7 +74,9 @@ function checkWith(osds: number, renewalsUntilReady: number): Promise<void> {
     get storageReady() {
       return renewals >= renewalsUntilReady;
     },
-    renewed: async () => void (renewals += 1),
+    async renewed() {
+      renewals += 1;
+    },
   };
   const commands = { pools: async () => [], osdTree: async () => ({ osds: Array(osds).fill({}) }) };
   const document = { view: () => ({ services: {} }) };
