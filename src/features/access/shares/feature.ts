@@ -50,7 +50,8 @@ const callTimeoutMs = 8_000;
 async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Promise<RemovedShare[]> {
   const { cluster, ceph, signal } = call;
   const removed: RemovedShare[] = [];
-  for (const [fs, kept] of Map.groupBy(await allKeptFiles(call), (one) => one.fs)) {
+  const own = (await allKeptFiles(call)).filter(({ mirroredFrom }) => mirroredFrom === undefined);
+  for (const [fs, kept] of Map.groupBy(own, (one) => one.fs)) {
     const ids = kept.map(({ id }) => id);
     const options = { deadlineMs: callTimeoutMs, signal };
     const sizes = await readKeptSizes(cluster.deps.cephNode, fs, ids, options);

@@ -362,7 +362,14 @@ const fileVersion = z.object({
     .describe(
       "the newest snapshot or backup that has this version; null for the recycle bin, and for the files of a removed share",
     ),
-  kept_in: z.string().optional().describe("only for a removed share: the file system that keeps its files"),
+  kept_in: z
+    .string()
+    .optional()
+    .describe("only for a removed or mirrored share: the file system that keeps its files"),
+  mirrored_from: z
+    .string()
+    .optional()
+    .describe("only for a mirrored copy of a share: the site that sends it"),
 });
 export type FileVersion = Shape<typeof fileVersion>;
 const foundFiles = z.object({

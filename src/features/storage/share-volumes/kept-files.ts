@@ -11,7 +11,11 @@ export interface KeptFiles {
   readonly fs: string;
   /** The name that their share had last. Null if none was recorded. */
   readonly name: string | null;
+  /** The site that mirrors these files to this site. They then do not belong to a removed share. */
+  readonly mirroredFrom?: string;
 }
+
+const recorded = z.object({ name: z.string().nullable(), site: z.string().nullable() });
 
 export interface FindsKeptFiles {
   readonly ceph: Pick<CephCommands, "run">;
@@ -34,8 +38,11 @@ export async function keptFilesIn(
     failure: `could not read the names of the removed shares in the file system ${fs}`,
   };
   const answer = await runAsAdmin(paths, task, { deadlineMs: changeTimeoutMs, signal });
-  const names = z.array(z.string().nullable()).length(ids.length).parse(answer);
-  return ids.map((id, at) => ({ id, fs, name: names[at] ?? null }));
+  const found = z.array(recorded).length(ids.length).parse(answer);
+  return ids.map((id, at) => {
+    const { name = null, site = null } = found[at] ?? {};
+    return { id, fs, name, ...(site !== null && { mirroredFrom: site }) };
+  });
 }
 
 /** Files without a recorded name are listed by their ID, which therefore counts as their name too. */

@@ -1,4 +1,4 @@
-"""Reads the names that are recorded in subvolumes (see kept-files.ts)."""
+"""Reads the names that are recorded in subvolumes, and the sites that mirror them (see kept-files.ts)."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 import cephfs
 
 from ..ceph import admin
+from .received_copy import sending_site
 
 
 def recorded_name(client: Any, path: str, key: str) -> str | None:
@@ -29,5 +30,7 @@ def recorded_name(client: Any, path: str, key: str) -> str | None:
 
 
 @admin.with_mount()
-def read_names(client: Any, request: dict[str, Any]) -> list[str | None]:
-    return [recorded_name(client, f"{request['shares']}/{one}/.meta", request["key"]) for one in request["ids"]]
+def read_names(client: Any, request: dict[str, Any]) -> list[dict[str, str | None]]:
+    paths = (f"{request['shares']}/{one}" for one in request["ids"])
+    key = request["key"]
+    return [dict(name=recorded_name(client, f"{one}/.meta", key), site=sending_site(client, one)) for one in paths]

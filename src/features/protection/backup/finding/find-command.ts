@@ -18,6 +18,8 @@ import {
 
 function restoreCommand(version: FileVersion): string | null {
   const { copy, source, kept_in: fs } = version;
+  // Creating the share at this site would be a failover.
+  if (version.mirrored_from !== undefined) return null;
   if (fs !== undefined)
     return `microceph share create ${shellWord(source.slice("share:".length))} --fs ${fs} --user USER`;
   if (copy === null) {

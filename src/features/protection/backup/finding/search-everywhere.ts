@@ -32,9 +32,14 @@ export function nothingFoundText({ unsearched }: FoundFiles): string {
 }
 
 /** Where a version is kept. */
-export function placeText({ copy, kept_in }: FileVersion, timeText: (time: string) => string): string {
-  if (kept_in !== undefined)
-    return `In a removed share${copy === null ? "" : `, in its snapshot of ${timeText(copy.at)}`}. To reach it, create a share with the same name`;
+export function placeText(version: FileVersion, timeText: (time: string) => string): string {
+  const { copy, kept_in, mirrored_from: site } = version;
+  if (kept_in !== undefined) {
+    const snapshot = copy === null ? "" : `, in its snapshot of ${timeText(copy.at)}`;
+    return site === undefined
+      ? `In a removed share${snapshot}. To reach it, create a share with the same name`
+      : `In a share that is mirrored from ${site}${snapshot}. Look for it at ${site}`;
+  }
   if (copy === null) return "In the recycle bin";
   if (copy.target === undefined) return `In the snapshot of ${timeText(copy.at)}`;
   const origin = copy.former ? ", from a deleted or excluded source, or from another cluster" : "";

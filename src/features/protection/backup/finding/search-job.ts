@@ -65,6 +65,7 @@ interface StoredCopy {
 
 /** A share, a file system, or the files of a removed share. */
 interface SearchedFiles extends Pick<FileSource, "fs" | "root"> {
+  readonly mirroredFrom?: string | undefined;
   readonly source: string;
   /** Null for a removed share, whose present files are searched too. */
   readonly live: string | null;
@@ -84,6 +85,7 @@ function keptFiles(kept: KeptFiles): SearchedFiles {
     source: keptSource(kept),
     fs: kept.fs,
     root: `${sharesDirectory}/${kept.id}`,
+    mirroredFrom: kept.mirroredFrom,
     live: null,
     bin: null,
   };
@@ -163,11 +165,12 @@ class Search {
       isMounted = true;
       onStatus(message);
       if (files === undefined || searched === undefined) return;
-      const { source, root, live } = files;
+      const { source, root, live, mirroredFrom } = files;
+      const kept = live === null && { kept_in: fs, ...(mirroredFrom && { mirrored_from: mirroredFrom }) };
       for (const found of searched.versions) {
         const { snapshot: id, taken } = found;
         const copy = id === null ? null : { id, at: clientTime(taken) };
-        this.#add(`${fs} ${root}`, found, { source, copy, ...(live === null && { kept_in: fs }) });
+        this.#add(`${fs} ${root}`, found, { source, copy, ...kept });
       }
       if (searched.failure !== null) this.#fail(placeOf(index), searched.failure);
       index += 1;
@@ -344,7 +347,7 @@ class Search {
   #add(
     sourceId: string,
     found: Found[number],
-    place: Pick<FileVersion, "source" | "copy" | "kept_in">,
+    place: Pick<FileVersion, "source" | "copy" | "kept_in" | "mirrored_from">,
   ): void {
     const key = versionKey(sourceId, found);
     const { path, bytes, seconds } = found;

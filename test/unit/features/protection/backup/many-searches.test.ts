@@ -67,6 +67,15 @@ describe.skipIf(!isInstalled("restic"))("a search of many shares", () => {
     ]);
   });
 
+  it("names the site of a mirrored copy, and advises no failover", async () => {
+    const { find } = await office([], (_, task) => task.onProgress?.(found));
+    const copy = { id: "buro.1f", fs: "a", name: "Büro Daten", mirroredFrom: "home" };
+    vi.mocked(checks.allKeptFiles).mockResolvedValue([copy]);
+    expect(versionsText(await find())).toMatch(
+      /^share:Büro Daten\/a .*\n {2}In a share that is mirrored from home. Look for it at home\n\n$/,
+    );
+  });
+
   it("names what cannot be read, crashes the task or cannot be mounted, and searches the rest", async () => {
     const { find } = await office(["a", "a", "a", "down"], (names, task) => {
       if (names.includes("s3")) throw new Error("no mount");
