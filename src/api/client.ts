@@ -37,6 +37,8 @@ export interface ApiClientOptions {
   readonly trace?: (line: string) => void;
   /** Runs before each request that stores data. It can refuse the request by throwing. */
   readonly beforeData?: () => Promise<void>;
+  /** Receives each successful reply, with the name of its route. */
+  readonly onReply?: (route: string, input: object, reply: unknown) => void;
   /** Longest wait for any answer; default: what each request may take. */
   readonly deadlineMs?: number;
 }
@@ -81,7 +83,11 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     this.#options = options;
     const calls = this as unknown as Record<string, unknown>;
     for (const [name, route] of Object.entries(routes)) {
-      calls[name] = (input?: Input, own?: CallOptions) => this.#call(route, input, own);
+      calls[name] = async (input: Input = {}, own?: CallOptions) => {
+        const reply = await this.#call(route, input, own);
+        options.onReply?.(name, input, reply);
+        return reply;
+      };
     }
   }
 
@@ -154,7 +160,7 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     }
   }
 
-  async #call(route: Route, input: Input = {}, options: CallOptions = {}): Promise<unknown> {
+  async #call(route: Route, input: Input, options: CallOptions = {}): Promise<unknown> {
     if (route.storesData) await this.#options.beforeData?.();
     const { method } = route;
     const { path, body } = requestOf(route, input);

@@ -85,7 +85,9 @@ export class CommandBuilder<Args extends unknown[] = [], Options = object> imple
   run(action: Action<Args, Options>, { lists = false } = {}): CliCommand {
     return this.with((to, io) =>
       to.action(async () => {
-        await action(new Session(io, to, { lists }), ...(to.processedArgs as Args), to.opts() as Options);
+        const session = new Session(io, to, { lists });
+        await action(session, ...(to.processedArgs as Args), to.opts() as Options);
+        session.conclude();
       }),
     );
   }

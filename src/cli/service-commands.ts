@@ -27,7 +27,7 @@ export function changeService<Options extends { readonly wait: boolean }>(
     const job = await start(client, options);
     const { result } = options.wait ? await session.finish(job, client) : job;
     const placed = await read(client);
-    await session.print(placed, (report: PlacedReport) => placedText(report, none));
+    await session.printDetails(placed, (report: PlacedReport) => placedText(report, none));
     if (result?.warnings) session.tell(result.warnings, warningLines);
     if (placed.wanted === null && consequence !== undefined)
       session.tell(

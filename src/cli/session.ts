@@ -2,12 +2,12 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import { ApiClient } from "#api/client.ts";
 import type { Job, SucceededJob } from "#api/contract/jobs.ts";
-import type { Outcome } from "#api/contract/outcome.ts";
 import { isErrorCode } from "#errors/codes.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { Changes } from "./changes.ts";
 import { confirmMembers } from "./confirm-members.ts";
 import type { CliIo, Output } from "./io.ts";
-import { followJob } from "./job-progress.ts";
+import { type FollowOptions, followJob } from "./job-progress.ts";
 import { type Paint, paintFor } from "./render/paint.ts";
 import { printableData, printableJson } from "./render/sanitize.ts";
 import { borderedTable, compactTable, csvTable, fitted, type Table } from "./render/table.ts";
@@ -40,6 +40,7 @@ export class Session {
   readonly format: Format;
   /** Colours of standard output. */
   readonly paint: Paint;
+  readonly changes = new Changes();
 
   /** `lists`: the command prints one list, in any format. Throws USAGE, PATH_TOO_LONG. */
   constructor(io: CliIo, command: Command, { lists = false } = {}) {
@@ -61,6 +62,7 @@ export class Session {
     this.client = new ApiClient({
       socketPath,
       beforeData: () => confirmMembers(this),
+      onReply: (route, input, reply) => this.changes.replied(route, input, reply),
       ...(options.target === undefined ? {} : { target: options.target }),
       ...(traced ? { trace: (line: string) => this.tell(line, (clean) => `${clean}\n`) } : {}),
     });
@@ -68,9 +70,28 @@ export class Session {
 
   /**
    * Print data as the format asks; text and tables are made of data without control characters. `shown`: what JSON and
-   * YAML carry of it, where that is not all.
+   * YAML carry of it, where that is not all. After a change that was not a plain success, the sentence of that outcome
+   * replaces the text.
    */
   readonly print = async <T>(
+    answer: T | Promise<T>,
+    render: (clean: T) => string | Table,
+    shown?: (data: T) => unknown,
+  ): Promise<void> => {
+    const data = await answer;
+    const { shortfall } = this.changes;
+    const instead = (): string => (shortfall?.code === undefined ? `${this.headline("")}\n` : "");
+    return this.printDetails(data, shortfall === undefined ? render : instead, shown);
+  };
+
+  /** Returns `success`, or the sentence of the change's outcome if there was nothing to do or it was partly done. */
+  readonly headline = (success: string): string =>
+    this.changes.shortfall?.code === undefined
+      ? printableData(this.changes.take()?.text ?? success)
+      : success;
+
+  /** Like `print`, for a text that is true after every outcome. Any claim of success in it must use `headline`. */
+  readonly printDetails = async <T>(
     answer: T | Promise<T>,
     render: (clean: T) => string | Table,
     shown: (data: T) => unknown = (same) => same,
@@ -93,12 +114,18 @@ export class Session {
     render: (clean: NoInfer<T>) => string | Table,
   ): Promise<void> => this.print((await this.finish(await job)).result, render);
 
-  /** Reports an outcome other than a plain success, on standard error. Throws the error of a change that has failed. */
-  readonly conclude = (outcome: Outcome | undefined): void => {
-    if (outcome?.kind === "failed")
-      throw new MicrocephError(isErrorCode(outcome.code) ? outcome.code : "INTERNAL", outcome.text);
-    if (outcome && this.format === "table") this.tell(outcome.text, (text) => `${text}\n`);
-  };
+  /**
+   * Ends every command. Throws the error of a change that has failed, even in part. Reports any other shortfall on
+   * standard error, unless it has been printed.
+   */
+  conclude(): void {
+    const { kind, code, text = "" } = this.changes.take() ?? {};
+    const message = text.replace(/\.$/, "");
+    if (isErrorCode(code)) throw new MicrocephError(code, message);
+    // A later version can report a code that this version does not know.
+    if (code !== undefined) throw new MicrocephError("PROGRAM_FAILED", `${message} [${code}]`);
+    if (kind === "partial" || (kind && this.format === "table")) this.tell(text, (clean) => `${clean}\n`);
+  }
 
   /** Show it once, or, `watched`, again every two seconds until Ctrl-C; what fails later is said, and tried again. */
   readonly show = async (watched: boolean | undefined, once: () => Promise<void>): Promise<void> => {
@@ -132,14 +159,20 @@ export class Session {
     job: Job<T>,
     client: ApiClient = this.client,
     label?: string,
-  ): Promise<SucceededJob<T>> => followJob(client, job, this.io, { label, silent: this.format !== "table" });
+  ): Promise<SucceededJob<T>> => this.#follow(client, job, { label });
+
+  async #follow<T>(client: ApiClient, job: Job<T>, options: FollowOptions): Promise<SucceededJob<T>> {
+    const ended = await followJob(client, job, this.io, { ...options, silent: this.format !== "table" });
+    this.changes.succeeded(ended);
+    return ended;
+  }
 
   /** The same, but no longer than so many seconds; the job goes on. Throws DEADLINE_EXCEEDED with what `goesOn` says. */
   async finishWithin<T>(job: Job<T>, seconds: number, goesOn: string): Promise<SucceededJob<T>> {
     const late = AbortSignal.timeout(seconds * 1000);
     const signal = AbortSignal.any([this.io.signal, late]);
     try {
-      return await followJob(this.client, job, this.io, { signal, silent: this.format !== "table" });
+      return await this.#follow(this.client, job, { signal });
     } catch (error) {
       if (!late.aborted || this.io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
       throw new MicrocephError("DEADLINE_EXCEEDED", goesOn);

@@ -60,11 +60,24 @@ function whereRunning({ waits_for: lack, nodes }: PlacedReport): Maybe {
 }
 
 /** A request for several disks or channels succeeds, and reports an error for each one that has failed. */
-function amongRows(code: string, errors: readonly (string | null)[]): Maybe {
+function amongRows(code: string, noun: string, errors: readonly (string | null)[]): Maybe {
   const reasons = errors.filter(Boolean);
   if (reasons.length === 0) return undefined;
-  if (reasons.length === errors.length) return failed(code, reasons.join("; "));
-  return partial(`${reasons.length} of ${errors.length} failed: ${reasons.join("; ")}.`);
+  const count = errors.length === 1 ? "" : `${reasons.length} of ${counted(errors.length, noun)} failed: `;
+  const text = `${count}${reasons.join("; ")}`;
+  return reasons.length === errors.length ? failed(code, text) : { ...partial(`${text}.`), code };
+}
+
+/** If all disks have failed with the same code, the outcome has that code, and therefore its exit code and remedy. */
+function amongNewDisks({ report }: ChangeResult<"addDisks">): Maybe {
+  const [code, ...others] = new Set(report.filter(({ error }) => error).map(({ cause }) => cause?.code));
+  const shared = others.length === 0 ? code : undefined;
+  const reasons = report.map(({ path = "", cause, error }) => {
+    const reason = (shared && cause?.message) ?? error;
+    // Most messages name the disk themselves.
+    return reason === "" || reason.includes(path) ? reason : `${path}: ${reason}`;
+  });
+  return amongRows(shared ?? "PROGRAM_FAILED", "disk", reasons);
 }
 
 function withPending(
@@ -81,14 +94,19 @@ function addedTarget({ name, created, sftp }: ChangeResult<"addBackupTarget">): 
   return created ? `Added ${name}${place}.` : `The target ${name} uses the existing repository${place}.`;
 }
 
-const unlessNoRollout = ({ rollout }: { readonly rollout: string | null }): Maybe =>
-  rollout === null && unchanged("There was nothing to do.");
+function unlessNoRollout({ rollout, build }: ChangeResult<"runUpdate">): Maybe {
+  if (rollout !== null) return undefined;
+  return unchanged(
+    build ? `Every member that is online already runs ${shortBuild(build)}.` : "No host needs a reboot.",
+  );
+}
 
 const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   setReplicas: {
     says: ({ size }) => `The cluster now keeps ${size} copies. It makes the new copies in the background.`,
-    unless: ({ size, pools }) =>
-      pools.length === 0 && unchanged(`All data already has at least ${size} copies.`),
+    // Any other request can also change the default for new pools. The history has only the page's requests.
+    unless: ({ size, pools }, request = { pools: [], size, only_raise: true }) =>
+      request.only_raise && pools.length === 0 && unchanged(`All data already has at least ${size} copies.`),
   },
   cancelJob: {
     says: ({ state }) =>
@@ -131,13 +149,12 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     unless: ({ node, done, steps, offline, unchanged: isSame }, request) => {
       if (!done) {
         const { error: reason = "a step has failed", advice } = steps.find(({ error }) => error !== "") ?? {};
-        const verb = request?.status === "maintenance" ? "start" : "end";
-        if (request && advice)
-          return { ...failed("MAINTENANCE_FAILED", `Maintenance of ${node} cannot ${verb}`), advice };
-        return failed(
-          "MAINTENANCE_FAILED",
-          request ? `Maintenance of ${node} cannot ${verb}: ${reason}` : reason,
-        );
+        if (request === undefined) return failed("MAINTENANCE_FAILED", reason);
+        const headline = `Maintenance of ${node} cannot ${request.status === "maintenance" ? "start" : "end"}`;
+        return {
+          ...failed("MAINTENANCE_FAILED", `${headline}: ${reason}`),
+          ...(advice && { advice, headline }),
+        };
       }
       if (isSame) return unchanged(`${node} is not in maintenance${offline ? ", and is off" : ""}.`);
       return offline && partial(`The maintenance has ended, and ${node} is still off. Switch the node on.`);
@@ -193,17 +210,19 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   undoUpdate: { says: () => "The nodes are returning to the previous version.", unless: unlessNoRollout },
   cancelRollout: {
     says: () => "The update or reboot is closed. No further step begins.",
-    unless: unlessNoRollout,
+    unless: ({ rollout }) =>
+      rollout === null && unchanged("No update or reboot is in progress, and no failure is left to dismiss."),
   },
 
   addDisks: {
     says: ({ report }, _, node) =>
       `Added ${report.map(({ path }) => (path.startsWith("/dev/") ? path : "a file")).join(", ")} in ${node}.`,
-    unless: ({ report }) =>
-      amongRows(
-        report.find(({ cause }) => cause)?.cause?.code ?? "PROGRAM_FAILED",
-        report.map(({ cause, error }) => cause?.message ?? error),
-      ),
+    unless: (result, request) => {
+      if (request?.dry_run || result.dryRun) return undefined;
+      return result.report.length === 0
+        ? unchanged("Nothing to do: no available disk matches.")
+        : amongNewDisks(result);
+    },
   },
   wipeDisk: { says: ({ path }) => `Erased ${path}.` },
   removeDisk: {
@@ -218,7 +237,9 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
   replaceDisk: {
     says: ({ osd, newOsd }) =>
       `Replaced disk ${osd}. ${newOsd === undefined ? "The cluster is copying the data to the new disk." : "The new disk has the data."}`,
-    unless: (result) => result.unchanged && unchanged(`Disk ${result.osd} is already on ${result.path}.`),
+    unless: (result) =>
+      result.unchanged &&
+      unchanged(`Disk ${result.osd} has already been replaced with ${result.path}, so nothing was changed.`),
   },
   growDisks: {
     says: () => "The cluster now counts the additional space.",
@@ -233,6 +254,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
         ? unchanged("The node has no unused disk of this cluster.")
         : amongRows(
             "PROGRAM_FAILED",
+            "disk",
             report.map((disk) => (disk.report === "Failure" ? disk.error : null)),
           ),
   },
@@ -368,6 +390,7 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     unless: (results) =>
       amongRows(
         "ALERT_NOT_DELIVERED",
+        "channel",
         results.map(({ name, error }) => (error === null ? null : `the test of ${name} failed: ${error}`)),
       ),
   },
@@ -456,6 +479,17 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
 
 export type ChangeName = keyof typeof rules;
 export const changeNames = Object.keys(rules) as ChangeName[];
+
+/** Only commands call these routes, whose results are like those of another route. */
+const borrowedRules: Readonly<Record<string, ChangeName>> = {
+  restoreRepository: "restoreBackup",
+  rollOutPackage: "runUpdate",
+};
+
+/** The name of the rule for a route's result, or undefined if the route has no rule. */
+export function ruleOfRoute(route: string): ChangeName | undefined {
+  return Object.hasOwn(rules, route) ? (route as ChangeName) : borrowedRules[route];
+}
 
 /** The jobs that can succeed although their work has failed, as they do in MicroCeph. */
 const routesOfJobs: Readonly<Record<string, PageChange>> = {

@@ -27,6 +27,7 @@ export async function change<Name extends PageChange>(
     : reply;
   const result = ended as ChangeResult<Name>;
   const outcome = outcomeOf(name, result, input, member?.name);
-  if (outcome.kind === "failed") throw Refusal.reported({ ...outcome, message: outcome.text });
+  if (outcome.kind === "failed")
+    throw Refusal.reported({ ...outcome, message: outcome.headline ?? outcome.text });
   return { ...outcome, result };
 }

@@ -114,7 +114,7 @@ labSuite("OSDs that are taken out", () => {
       minutes(2),
     );
     const said = await cluster.run("n2", "disk", "remove", String(osd), "--prohibit-crush-scaledown");
-    expect(said).toContain("will erase the disk when it comes back");
+    expect(said).toContain("erases the disk when the node is back");
     expect(await inMap()).not.toContain(osd);
     await lab.start("n3");
     await lab.waitFor(

@@ -250,7 +250,7 @@ rootSuite("a household that moves in", "mounts", () => {
     expect(await smb.read("alice", "photos", "hand/private/diary.txt")).toBe("private/diary.txt");
     expect(await smb.read("alice", "photos", "hand/Film\uf022 Part 2\uf025.mkv")).toBe("Film: Part 2?.mkv");
     await smb.run("alice", "photos", "deltree hand");
-    expect(await microceph("share repair photos --yes")).toMatch(/mode of 0, and renamed 0\./);
+    expect(await microceph("share repair photos --yes")).toContain("No file needed a repair.");
   });
 
   describe("a share for SMB and NFS", () => {

@@ -58,6 +58,9 @@ labSuite("the changes of the web page", () => {
         exitCode: 0,
         stderr: expect.stringContaining("already exists"),
       });
+    expect
+      .soft(await cluster.cli(run.pageHost, "share", "empty-bin", keptShare, "--yes-i-really-mean-it"))
+      .toMatchObject({ exitCode: 0, stdout: `The recycle bin of ${keptShare} is already empty.\n` });
     const restore = ["backup", "restore", `share:${keptShare}`, "--from", "nas", "--as", "Fotos Copía 1"];
     expect.soft(await cluster.cli(run.pageHost, ...restore)).toMatchObject({
       exitCode: 4,

@@ -187,6 +187,7 @@ const jobs: readonly Job[] = [
     allowed: {
       "health/stored-sentences.ts": "reads the sentences that were stored, and that 0.4.0 matches too",
       "features/protection/backup/saving/save-bucket.ts": "gets only the text of a task's error from restic",
+      "features/outcomes.ts": "avoids repeating a disk's path",
       "cli/failure.ts": "avoids repeating an ID, and separates the output that an error's data quotes",
       "ceph/command/confirmed.ts": foreignWords,
       "ceph/command/key-health.ts": foreignWords,

@@ -60,7 +60,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 const lists: Readonly<Record<string, readonly string[]>> = {
   "features/commands.ts": ["cli/program.ts"],
   "features/features.ts": ["node/daemon.ts"],
-  "features/outcomes.ts": ["node/node-parts.ts"],
+  "features/outcomes.ts": ["cli/changes.ts", "node/node-parts.ts"],
   "features/routes.ts": [
     "api/application.ts",
     "api/client.ts",

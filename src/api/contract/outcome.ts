@@ -9,8 +9,10 @@ export interface Outcome {
   readonly kind: OutcomeKind;
   /** An error's message if the operation has failed, was cancelled or is unconfirmed. Otherwise whole sentences. */
   readonly text: string;
-  /** The code of that error. */
+  /** The code of that error, or of the failed parts of an operation that was partly done. */
   readonly code?: string;
+  /** Replaces the text on the page, if the advice gives the reason in the page's words. */
+  readonly headline?: string;
   /** What to do about that error. */
   readonly advice?: PlainAdvice;
 }

@@ -129,7 +129,9 @@ describe("why, what next, what happened", () => {
     await using api = await runServer();
     api.operations.jobResult = { report: [{ path: "/dev/vdb", report: "Failure", error: "is mounted" }] };
     await api.client.addDisks({ path: "/dev/vdb" });
-    expect((await run(api, "jobs show job")).stdout).toContain("\nOutcome    refused: is mounted\n");
+    expect((await run(api, "jobs show job")).stdout).toContain(
+      "\nOutcome    refused: /dev/vdb: is mounted\n",
+    );
   });
 });
 
@@ -395,7 +397,7 @@ describe("disk", () => {
     expect(code).toBe(1);
     expect(api.operations.inputOf("addDisks")).toMatchObject({ path: ["/dev/vdb", "/dev/vdc"], wipe: true });
     expect(stdout).toContain("| /dev/vdc | Failure |");
-    expect(stderr).toContain("Error: /dev/vdc: it is mounted");
+    expect(stderr).toContain("Error: 1 of 2 disks failed: /dev/vdc: it is mounted");
   });
 
   test.each([

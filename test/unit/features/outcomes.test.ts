@@ -9,7 +9,12 @@ const exists = [{ reason: "the image exists" }];
 it.each<[string, unknown, OutcomeKind, string]>([
   ["disk.add", { report: [{ error: "" }] }, "changed", ""],
   ["disk.add", { report: [{ error: "is mounted" }] }, "failed", "is mounted"],
-  ["disk.add", { report: [{ error: "" }, { error: "is mounted" }] }, "partial", "1 of 2 failed: is mounted."],
+  [
+    "disk.add",
+    { report: [{ error: "" }, { error: "is mounted" }] },
+    "partial",
+    "1 of 2 disks failed: is mounted.",
+  ],
   ["disk.adopt", { report: [] }, "unchanged", "no unused disk"],
   ["cluster.maintenance", { done: false, steps: refusedStep }, "failed", "not safe"],
   ["cluster.maintenance", { done: true, steps: refusedStep }, "changed", ""],

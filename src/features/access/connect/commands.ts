@@ -2,7 +2,6 @@ import { type CliCommand, type CommandBuilder, command } from "#cli/command.ts";
 import { imageSize } from "#cli/option-values.ts";
 import type { Table } from "#cli/render/table.ts";
 import type { Session } from "#cli/session.ts";
-import { shortfallOf } from "#features/outcomes.ts";
 import type { ClientKind, ClientRow, Connection, ConnectRequest, Disconnection } from "./contract.ts";
 
 type Options = Partial<Omit<ConnectRequest, "kind" | "name" | "newer_key">> & { readonly newerKey?: true };
@@ -44,10 +43,9 @@ const connect =
     const { fs, folder, mount, pool, image, size, narrow } = storage;
     const request = { kind, name, fs, folder, mount, pool, image, size, narrow, newer_key: newerKey };
     const connection = await session.client.connectClient(request);
-    session.conclude(shortfallOf("connectClient", connection));
     // Standard output carries only the script, so it can be piped to ssh.
     if (session.format === "table") session.tell(connection, introduction);
-    await session.print(connection, scriptText);
+    await session.printDetails(connection, scriptText);
   };
 
 export const commands: CliCommand[] = [

@@ -42,9 +42,9 @@ export const commands: CliCommand[] = [
 ];
 
 function growthText(growth: ImageGrowth): string {
-  const { kind, text } = outcomeOf("growImage", growth, { name: growth.name, size: growth.bytes });
+  const { text } = outcomeOf("growImage", growth, { name: growth.name, size: growth.bytes });
   const next = " To use the new space, enlarge the partition and the file system on the client.";
-  return `${text}${kind === "changed" ? next : ""}\n${warningLines(growth.warnings)}`;
+  return `${text}${next}\n${warningLines(growth.warnings)}`;
 }
 
 function imageTable(images: readonly ImageRow[]): Table {

@@ -2,6 +2,7 @@ import type { PlacedReport } from "#api/contract/services.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { collect } from "#cli/option-values.ts";
 import type { Table } from "#cli/render/table.ts";
+import type { Session } from "#cli/session.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
 import { serviceCommands } from "./service-commands.ts";
@@ -35,13 +36,13 @@ export const commands: CliCommand[] = [
       (value, before: readonly string[] = []) => collect(value, before),
     )
     .run(async (session, pseudo, { fs, path, readOnly = false, squash, client: clients }) => {
-      const { client, print, tell } = session;
+      const { client, headline, printDetails, tell } = session;
       const request = { pseudo_path: pseudo, fs, path, read_only: readOnly, squash, clients };
       const created = await client.createExport(request);
       const gateways = await client.nfs();
-      await print(
+      await printDetails(
         { created, gateways },
-        (clean) => createdText(clean.created, clean.gateways),
+        (clean) => createdText(clean.created, clean.gateways, headline),
         (all) => all.created,
       );
       if (path === "/") return;
@@ -75,12 +76,16 @@ function exportTable(rows: readonly NfsExportRow[]): Table {
   };
 }
 
-function createdText({ pseudo_path }: NfsExportRow, { wanted, nodes }: PlacedReport): string {
+function createdText(
+  { pseudo_path }: NfsExportRow,
+  { wanted, nodes }: PlacedReport,
+  headline: Session["headline"],
+): string {
   const first = nodes.find(({ state, url }) => state === "placed" && url !== null);
   if (wanted === null || first?.url == null) {
-    return `Created the export ${pseudo_path}. No NFS gateway is running yet; to start one, run: microceph enable nfs --cluster-id NAME\n`;
+    return `${headline(`Created the export ${pseudo_path}.`)} No NFS gateway is running yet; to start one, run: microceph enable nfs --cluster-id NAME\n`;
   }
-  return `${pseudo_path} is exported. Mount it with:\n  ${mountCommand(first.url, pseudo_path)}\n`;
+  return `${headline(`${pseudo_path} is exported.`)} Mount it with:\n  ${mountCommand(first.url, pseudo_path)}\n`;
 }
 
 function uncheckedText({ fs, path }: Pick<NfsExportRow, "fs" | "path">): string {

@@ -6,7 +6,7 @@ import type { Table } from "#cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
 import { leaseText } from "#cli/service-commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { hasStartedJob, shortfallOf } from "#features/outcomes.ts";
+import { hasStartedJob } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
@@ -28,7 +28,7 @@ export const bucketCommands: CliCommand[] = [
     .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
     .option("--no-vip", "do not lease a virtual IP for the cluster's first gateway")
     .run(async (session, name, options) => {
-      const { client, print } = session;
+      const { client, printDetails } = session;
       const { owner } = options;
       const isFirst = (await client.gateways()).wanted === null;
       const setup = isFirst
@@ -38,8 +38,7 @@ export const bucketCommands: CliCommand[] = [
       const created = hasStartedJob("createS3Bucket", reply)
         ? (await session.finish(reply as Job<CreatedBucket>)).result
         : reply;
-      session.conclude(shortfallOf("createS3Bucket", created));
-      await print(
+      await printDetails(
         { name, owner },
         (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`,
         () => created,

@@ -4,8 +4,6 @@ import { parseDuration } from "#cli/duration.ts";
 import { collect, confirmOption, truth } from "#cli/option-values.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { unconfirmedText } from "#features/access/smb/unconfirmed-text.ts";
-import { shortfallOf } from "#features/outcomes.ts";
 import { erasureOption } from "#features/storage/pools/storage-options.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { formatDuration } from "#ids/duration.ts";
@@ -218,11 +216,17 @@ export const commands: CliCommand[] = [
       "also delete all files and snapshots of the share; this also works for a share that was removed earlier",
     )
     .option(confirmOption, "agree to delete all its files")
-    .run(({ client, printResult }, name, { deleteFiles = false, yesIReallyMeanIt: confirmed }) =>
-      printResult(
-        client.removeShare({ name, delete_files: deleteFiles, confirmed }),
-        (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : unconfirmedText}`,
-      ),
+    .run(
+      async (
+        { client, finish, printDetails },
+        name,
+        { deleteFiles = false, yesIReallyMeanIt: confirmed },
+      ) => {
+        const { result } = await finish(
+          await client.removeShare({ name, delete_files: deleteFiles, confirmed }),
+        );
+        await printDetails(result, (removed) => removedText(removed.name, deleteFiles));
+      },
     ),
 
   command("share repair", "Make files that were copied into a share by hand usable for the share's clients")
@@ -277,15 +281,9 @@ function lifetime(text: string): number {
   return text === "none" ? 0 : parseDuration(text);
 }
 
-async function showChanged(
-  { client, conclude, finish, print, tell }: Session,
-  job: Job<ShareChange>,
-): Promise<void> {
-  const { result } = await finish(job);
-  const { name, applied } = result;
-  if (result.unchanged) conclude(shortfallOf("createShare", { ...result, applied: true }));
-  await print(client.share({ name }), shareText);
-  if (!applied) tell(unconfirmedText, () => unconfirmedText);
+async function showChanged({ client, finish, printDetails }: Session, job: Job<ShareChange>): Promise<void> {
+  const { name } = (await finish(job)).result;
+  await printDetails(client.share({ name }), shareText);
 }
 
 function removedText(name: string, deleteFiles: boolean): string {

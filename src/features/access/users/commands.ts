@@ -3,7 +3,7 @@ import type { CliIo } from "#cli/io.ts";
 import { collect } from "#cli/option-values.ts";
 import type { Table } from "#cli/render/table.ts";
 import { readLogin } from "#cli/secret-input.ts";
-import { unconfirmedText } from "#features/access/smb/unconfirmed-text.ts";
+import type { Session } from "#cli/session.ts";
 import { grantText } from "#features/storage/share-volumes/rights.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { connectionsText } from "./connections-text.ts";
@@ -32,24 +32,24 @@ export const commands: CliCommand[] = [
     .argument("<name>", "user name: up to 20 letters (a to z), digits, '.', '_' and '-'")
     .option(...passwordOption)
     .preset(...groupOption)
-    .run(async ({ client, finish, print, io }, name, { passwordFile, group }) => {
+    .run(async ({ client, finish, headline, printDetails, io }, name, { passwordFile, group }) => {
       const password = await readPassword(io, passwordFile);
       const added = await client.addUser({ name, password, groups: group });
-      if (added.home_job === undefined) return print(added, addedText);
+      if (added.home_job === undefined) return printDetails(added, (user) => addedText(user, headline));
       await finish(await client.job({ id: added.home_job }));
       const { home, shares } = (await client.users()).find((one) => one.name === added.name) ?? added;
-      await print({ ...added, home, shares }, addedText);
+      await printDetails({ ...added, home, shares }, (user) => addedText(user, headline));
     }),
 
   command("user set", "Change a user's groups; a share admits the group NAME with --user @NAME")
     .argument("<name>", "user to change")
     .preset(...groupOption)
     .preset("--remove-group <name>", "remove the user from this group; repeatable", groupNames, [])
-    .run(({ client, print }, name, { group, removeGroup }) =>
-      print(
+    .run(({ client, printDetails }, name, { group, removeGroup }) =>
+      printDetails(
         client.setUserGroups({ name, add_groups: group, remove_groups: removeGroup }),
-        ({ groups = [], applied, ...user }) =>
-          `The groups of ${user.name}: ${groups.join(", ") || "none"}\n${sharesLine(user)}${applied ? "" : unconfirmedText}`,
+        ({ groups = [], ...user }) =>
+          `The groups of ${user.name}: ${groups.join(", ") || "none"}\n${sharesLine(user)}`,
       ),
     ),
 
@@ -70,7 +70,9 @@ export const commands: CliCommand[] = [
     "Remove a user from the cluster and from all shares, and end the user's sessions; the user's files are kept",
   )
     .argument("<name>", "user to remove")
-    .run(({ client, print }, name) => print(client.removeUser({ name }), removedText)),
+    .run(({ client, headline, printDetails }, name) =>
+      printDetails(client.removeUser({ name }), (user) => removedText(user, headline)),
+    ),
 ];
 
 function userTable(users: readonly UserRow[]): Table {
@@ -106,24 +108,20 @@ function offerText({ name, other_shares: others = [] }: ChangedUser): string {
   return `To let ${name} use another share, run its command. For read-only access, replace --user with --read-only.\n${commands.join("")}`;
 }
 
-function addedText(user: ChangedUser): string {
+function addedText(user: ChangedUser, headline: Session["headline"]): string {
   const groups = user.groups === undefined ? "" : `Groups: ${user.groups.join(", ")}\n`;
   const home = user.home === undefined ? "" : `Home folder: the share ${user.home}\n`;
-  return `${changedText("Added the user")(user)}${groups}${home}${sharesLine(user)}${offerText(user)}`;
+  return `${headline(`Added the user ${user.name}.`)}\n${groups}${home}${sharesLine(user)}${offerText(user)}`;
 }
 
-function removedText(user: ChangedUser): string {
-  const removed = changedText("Removed the user")(user);
+function removedText(user: ChangedUser, headline: Session["headline"]): string {
+  const removed = `${headline(`Removed the user ${user.name}.`)}\n`;
   if (user.home === undefined) return removed;
   return `${removed}The user's home folder, the share ${user.home}, is kept. To delete it with all its files, run:\n  microceph share remove ${shellWord(user.home)} --delete-files --yes-i-really-mean-it\n`;
 }
 
 export function passwordText(user: ChangedUser): string {
-  return `${changedText("Changed the password of")(user)}${connectionsText(user)}\n`;
-}
-
-function changedText(what: string): (user: ChangedUser) => string {
-  return ({ name, applied }) => `${what} ${name}.\n${applied ? "" : unconfirmedText}`;
+  return `Changed the password of ${user.name}.\n${connectionsText(user)}\n`;
 }
 
 /** Reads a password that is about to be set. Throws USAGE. */

@@ -174,9 +174,8 @@ class Guide {
         const job = await this.#session.finish(await client.addDisks({ ...what, wipe, ...encryption }));
         const { report, warnings = [] } = job.result;
         for (const warning of warnings) this.#say(`Warning: ${warning}`);
-        for (const line of report) {
-          this.#say(`${line.path}: ${line.report}${line.error === "" ? "" : `, ${line.error}`}`);
-        }
+        for (const line of report) this.#say(`${line.path}: ${line.report}`);
+        this.#session.conclude();
       });
     }
   }

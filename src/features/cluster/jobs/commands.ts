@@ -52,11 +52,11 @@ export const commands: CliCommand[] = [
     .option("--target <node>", "member that runs the job (default: this node)")
     .run(async (session, id) => {
       const job = await session.client.cancelJob({ id: await fullId(session, id) });
-      if (job.state === "failure") return session.print(job, jobText);
+      if (job.state === "failure") return session.printDetails(job, jobText);
       await session.finish(job).catch((error: unknown) => {
         if (session.io.signal.aborted || !isMicrocephError(error, "CANCELLED")) throw error;
       });
-      await session.print(session.client.job({ id: job.id }), jobText);
+      await session.printDetails(session.client.job({ id: job.id }), jobText);
     }),
 ];
 

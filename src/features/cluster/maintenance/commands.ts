@@ -3,8 +3,6 @@ import { nodeHelp, truth } from "#cli/option-values.ts";
 import { outlookText } from "#cli/render/outlook.ts";
 import { warningLines } from "#cli/render/words.ts";
 import type { Session } from "#cli/session.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
-import { shortfallOf } from "#features/outcomes.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -66,19 +64,12 @@ async function run(
 ): Promise<void> {
   const { result: report } = await session.finish(await session.client.maintenance(request));
   session.tell(report.warnings, warningLines);
-  await session.print(
+  await session.printDetails(
     report,
     (clean) => stepsText(clean, request.dry_run ?? false) + outlookText(clean.outlook),
   );
-  const failed = report.steps.find(({ error }) => error !== "");
   if (request.dry_run && report.done)
     session.tell("This was a dry run. Nothing was changed.", (text) => `${text}\n`);
-  if (!report.done && failed !== undefined) {
-    throw new MicrocephError("MAINTENANCE_FAILED", `${report.node}: ${failed.error}`, {
-      data: { node: report.node, step: failed.name },
-    });
-  }
-  session.conclude(shortfallOf("maintenance", report, request));
 }
 
 /** As MicroCeph prints them. */

@@ -78,13 +78,13 @@ export const commands: CliCommand[] = [
       parseDuration,
     )
     .option("--forever", "keep auto admission on indefinitely")
-    .run(async ({ client, print }, mode, options) => {
+    .run(async ({ client, printDetails }, mode, options) => {
       checkAdmission(mode, options);
       const admission = mode
         ? await client.setAdmission({ mode, forSeconds: options.for, forever: options.forever })
         : await client.admission();
       const asOf = new Date().toISOString();
-      await print(admission, (clean) => `${admissionText(clean, asOf)}\n`);
+      await printDetails(admission, (clean) => `${admissionText(clean, asOf)}\n`);
     }),
 
   command("mesh setting", "Manage cluster settings: grace periods, eligible voters and the format"),

@@ -85,9 +85,7 @@ export const commands: CliCommand[] = [
     .option("--yes", "continue although some of its disks are missing, and remove those from the cluster")
     .run(async (session, node, { yes }) => {
       const { result: reply } = await session.finish(await session.client.takeBack({ node, consent: yes }));
-      await session.print(reply, ({ name, unchanged }) =>
-        unchanged ? `${name} is already back in the cluster. Nothing was changed.\n` : `Took ${name} back.\n`,
-      );
+      await session.print(reply, ({ name }) => `Took ${name} back.\n`);
       if (reply.warnings.length > 0) session.tell(reply.warnings, warningLines);
     }),
 

@@ -65,7 +65,7 @@ export const commands: CliCommand[] = [
       }
       if (channel !== undefined || window !== undefined)
         offer = await client.setUpdatePolicy({ channel, window });
-      await session.print(offer, (clean) => settingsText(clean) + availabilityText(clean));
+      await session.printDetails(offer, (clean) => settingsText(clean) + availabilityText(clean));
     }),
 
   command(
@@ -78,7 +78,7 @@ export const commands: CliCommand[] = [
 
 async function setHold(session: Session, isHeld: boolean): Promise<void> {
   await requireDebianPackage(session);
-  await session.print(session.client.setUpdatePolicy({ isHeld }), (offer) =>
+  await session.printDetails(session.client.setUpdatePolicy({ isHeld }), (offer) =>
     isHeld ? holdText : line("Updates are allowed.") + availabilityText(offer),
   );
 }

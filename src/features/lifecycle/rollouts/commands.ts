@@ -142,7 +142,6 @@ async function cancel(
   if (dryRun) throw new MicrocephError("USAGE", "--cancel cannot be combined with --dry-run");
   const { rollout: newest } = await client.rolloutStatus({ local: "true" });
   await printResult(client.cancelRollout(), ({ rollout }) => {
-    if (rollout === null) return "No update or reboot is in progress, and no failure is left to dismiss.\n";
     return rollout === newest?.id && newest.state === "failed"
       ? "Dismissed the failure. If an update is unfinished, `microceph status` reports it until you finish or undo it.\n"
       : "No further step begins. The current step runs to its end. To follow it, run: microceph update status\n";
@@ -157,13 +156,7 @@ async function follow(
 ): Promise<void> {
   const { finish, print, tell, format } = session;
   const { rollout, build } = (await finish(await job)).result;
-  if (rollout === null) {
-    const text =
-      build === null
-        ? "No host needs a reboot.\n"
-        : `Every member that is online already runs ${shortBuild(build)}.\n`;
-    return print({ rollout: null }, () => text);
-  }
+  if (rollout === null) return print({ rollout: null }, () => "");
   if (format === "table" && build !== null) tell(build, newsText);
   if (format === "table")
     tell(

@@ -45,7 +45,7 @@ export const commands: CliCommand[] = [
     .option("--target <node>", "member that reads the source (default: this node)")
     .option("--yes", "accept the plan")
     .run(async (session, name, source, options) => {
-      const { client, finish, format, io, print, printResult, tell } = session;
+      const { client, finish, format, io, printDetails, tell } = session;
       if (source === undefined && (options.path ?? options.to) !== undefined)
         throw new MicrocephError("USAGE", "--path and --to need a source");
       const named =
@@ -68,11 +68,12 @@ export const commands: CliCommand[] = [
         planned = await makePlan();
       }
       if (!hasWork(planned.plan))
-        return print(planned, ({ plan }) => `${differencesText(plan)}${nothingToDoText(plan)}\n`);
+        return printDetails(planned, ({ plan }) => `${differencesText(plan)}${nothingToDoText(plan)}\n`);
       if (format === "table") tell(planned.plan, planText, io.stdout);
-      else if (!options.yes) await print(planned, () => "");
+      else if (!options.yes) await printDetails(planned, () => "");
       if (!options.yes) await requireConsent(session);
-      await printResult(client.importShare({ ...request, consent: true }), ({ outcome }) =>
+      const { result } = await finish(await client.importShare({ ...request, consent: true }));
+      await printDetails(result, ({ outcome }) =>
         outcome === null ? "" : `${differencesText(outcome)}${outcomeText(outcome, "\n")}\n`,
       );
     }),

@@ -85,13 +85,13 @@ export const commands: CliCommand[] = [
 ];
 
 async function follow<T extends Pick<UpgradeReply, "warnings">>(
-  { finish, print, tell }: Session,
+  { finish, headline, printDetails, tell }: Session,
   job: Promise<Job<T>>,
-  render: (clean: T) => string,
+  render: (clean: T, headline: Session["headline"]) => string,
 ): Promise<T> {
   const reply = (await finish(await job)).result;
   tell(reply.warnings, warningLines);
-  await print(reply, render);
+  await printDetails(reply, (clean) => render(clean, headline));
   return reply;
 }
 
@@ -159,12 +159,15 @@ function clientsText(clients: readonly string[] = []): string {
   ].join("\n");
 }
 
-function replyText({ restarted, release, renewed = [], older_clients }: UpgradeReply): string {
+function replyText(
+  { restarted, release, renewed = [], older_clients }: UpgradeReply,
+  headline: Session["headline"],
+): string {
   const what =
     restarted.length === 0
       ? "Every daemon runs the installed version."
       : `Restarted: ${restarted.join(", ")}.`;
   const keys = renewed.length === 0 ? "" : `Replaced the keys of: ${renewed.join(", ")}.\n`;
   const then = release === null ? "" : `OSDs older than ${release} can no longer join.\n`;
-  return `${what}\n${then}${keys}${clientsText(older_clients)}`;
+  return `${headline(what)}\n${then}${keys}${clientsText(older_clients)}`;
 }

@@ -26,9 +26,9 @@ export const commands: CliCommand[] = [
       "--heartbeat <url>",
       "request this URL every minute, so that an outside monitoring service can alert you when the requests stop",
     )
-    .run(async ({ client, io, print }, name, options) => {
+    .run(async ({ client, io, printDetails }, name, options) => {
       const destination = await destinationOf(options, io);
-      await print(client.addAlertChannel({ name, ...destination }), addedText);
+      await printDetails(client.addAlertChannel({ name, ...destination }), addedText);
     }),
 
   command("alert list", "List the channels and their last deliveries").list(
@@ -47,17 +47,9 @@ export const commands: CliCommand[] = [
 
   command("alert test", "Send a test message from this node")
     .argument("[name]", "name of the channel (default: all channels)")
-    .run(async ({ client, print }, name) => {
-      const results = await client.testAlertChannels({ name });
-      await print(results, (clean) => clean.map(resultLine).join(""));
-      const failed = results.filter(({ error }) => error !== null).map((result) => result.name);
-      if (failed.length > 0) {
-        throw new MicrocephError(
-          "ALERT_NOT_DELIVERED",
-          `the test message did not reach ${failed.join(", ")}`,
-        );
-      }
-    }),
+    .run(({ client, printDetails }, name) =>
+      printDetails(client.testAlertChannels({ name }), (results) => results.map(resultLine).join("")),
+    ),
 
   command(
     "alert silence",

@@ -4,7 +4,7 @@ import { confirmOption } from "#cli/option-values.ts";
 import { readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { outcomeOf, shortfallOf } from "#features/outcomes.ts";
+import { outcomeOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import {
   addedText,
@@ -72,7 +72,7 @@ export const commands: CliCommand[] = [
       if (target.created) warnIfComposed(session, passphrase);
       return target;
     });
-    await session.print(added, addedText);
+    await session.printDetails(added, addedText);
   }),
 
   command("backup target list", "List the backup targets and their last results").list(({ client, print }) =>
@@ -166,7 +166,7 @@ export const commands: CliCommand[] = [
         confirmed: yes,
       };
       const name = await chosenTarget(session, given);
-      await session.print(session.client.setBackupPlan({ name, ...change }), planText);
+      await session.printDetails(session.client.setBackupPlan({ name, ...change }), planText);
     }),
 
   command("backup target show", "Show the schedule, retention and contents of the backups in a backup target")
@@ -268,9 +268,7 @@ export const commands: CliCommand[] = [
         )
       : client.restoreBackup({ name: await chosenTarget(session, from, "--from "), ...selection });
     const { result } = await session.finish(await job);
-    await session.print(result, restoredText);
-    const outcome = shortfallOf("restoreBackup", result);
-    if (outcome?.kind === "failed") session.conclude(outcome);
+    await session.printDetails(result, restoredText);
   }),
 ];
 

@@ -49,13 +49,7 @@ export const commands: CliCommand[] = [
 
   command("capacity restore-full-ratio", "Restore the full ratio now, after it was raised temporarily").run(
     ({ client, print }) =>
-      print(client.restoreFullRatio(), ({ ratio, changed }) =>
-        line(
-          changed
-            ? `Restored the full ratio to ${percent(ratio)}.`
-            : `The full ratio is ${percent(ratio)} and is not temporarily raised.`,
-        ),
-      ),
+      print(client.restoreFullRatio(), ({ ratio }) => line(`Restored the full ratio to ${percent(ratio)}.`)),
   ),
 ];
 

@@ -26,19 +26,13 @@ const adoptCommand = command(
     const job = await session.client.adoptDisks({ dry_run: dryRun, without_monitors: withoutMonitors });
     const { report, warnings = [] } = (await session.finish(job)).result ?? {};
     if (!Array.isArray(report)) throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
-    await session.print({ report }, (clean) => reportTable(clean.report));
+    await (report.length === 0 ? session.print : session.printDetails)({ report }, (clean) =>
+      reportTable(clean.report),
+    );
     if (warnings.length > 0) session.tell(warnings, warningLines);
-    const failed = report.filter((line) => line.report === "Failure");
-    if (failed.length === 0) return;
-    throw new MicrocephError("PROGRAM_FAILED", failed.map(({ error }) => error).join("; "), {
-      data: { failed },
-    });
   });
 
-function reportTable(report: readonly AdoptedDisk[]): string | Table {
-  if (report.length === 0) {
-    return "No disk on this node holds an OSD of this cluster that needs to be adopted.\n";
-  }
+function reportTable(report: readonly AdoptedDisk[]): Table {
   return {
     header: ["OSD", "PATH", "STATUS"],
     rows: report.map(({ osd, path, report: status }) => [`${osd}`, path, status]),

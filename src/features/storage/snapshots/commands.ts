@@ -65,14 +65,14 @@ export const commands: CliCommand[] = [
     .option(confirmOption, "agree to lose the files of --discard, and the newer snapshots that are not held")
     .run(async (session, target, snapshot, path, options) => {
       const { to, inPlace, delete: deletes, discard, until, yesIReallyMeanIt: confirmed } = options;
-      const { client, printResult } = session;
+      const { client } = session;
       if (inPlace) {
         await confirmRepetition(session, async () =>
           repeatedRestoreWarning({ snapshot, path }, await client.snapshots({ target }), await client.jobs()),
         );
       }
-      await printResult(
-        client.restoreSnapshot({
+      const { result } = await session.finish(
+        await client.restoreSnapshot({
           target,
           snapshot,
           path,
@@ -81,8 +81,8 @@ export const commands: CliCommand[] = [
           ...(deletes && { delete: true }),
           ...(discard.length > 0 && { discard, until, confirmed }),
         }),
-        restoredText,
       );
+      await session.printDetails(result, restoredText);
     }),
 
   command("snapshot remove", "Remove a snapshot")
@@ -143,8 +143,8 @@ export const commands: CliCommand[] = [
       `how many snapshots to keep; for example, 24h,7d keeps 24 hourly and 7 daily snapshots. The units are min, h, d, w and mo (default: ${defaultKeep})`,
     )
     .option(confirmOption, "agree that the new policy removes existing snapshots")
-    .run(({ client, print }, target, { keep = defaultKeep, yesIReallyMeanIt: confirmed }) =>
-      print(client.setSnapshotPolicy({ target, keep, confirmed }), policyText),
+    .run(({ client, printDetails }, target, { keep = defaultKeep, yesIReallyMeanIt: confirmed }) =>
+      printDetails(client.setSnapshotPolicy({ target, keep, confirmed }), policyText),
     ),
 
   command("snapshot policy list", "List the policies, and whether their schedules work").list(

@@ -4,7 +4,6 @@ import { notInitialized } from "#api/not-initialized.ts";
 import { command } from "#cli/command.ts";
 import { line } from "#cli/render/words.ts";
 import type { Session } from "#cli/session.ts";
-import { isErrorCode } from "#errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { deviceClasses } from "#features/storage/pools/storage-values.ts";
 import type { DiskReport } from "../contract.ts";
@@ -77,15 +76,14 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
       options.target === "all"
         ? await addOnAll(session, request)
         : reportOf(await session.finish(await session.client.addDisks(request)));
+    if (options.target === "all") session.changes.record("addDisks", request, report);
     if (options.json) return session.printLine(dryRunData(report));
     if (session.format !== "json" && session.format !== "yaml") {
       for (const warning of report.warnings ?? []) session.tell(`Warning: ${warning}`, line);
     }
     if (options.dryRun) return session.print(report, dryRunText, dryRunData);
-    await session.print(report, diskReportTable);
-    if (report.report.length === 0) session.tell("Nothing to do: no available disk matches.", line);
-    const failed = report.report.filter((line) => line.report === "Failure");
-    if (failed.length > 0) throw failure(failed, report.report.length);
+    await session.printDetails(report, diskReportTable);
+    session.conclude();
     if (session.format === "table") await nameOutdatedClients(session);
   });
 
@@ -146,19 +144,4 @@ function reportOf({ result }: Job<DiskReport>): DiskReport {
     throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
   const { report, dryRun, warnings } = result;
   return { report, ...(dryRun ? { dryRun } : {}), ...(warnings ? { warnings } : {}) };
-}
-
-/** If all disks failed with the same code, the error has that code, and therefore its exit code and remedy. */
-function failure(failed: DiskReport["report"], all: number): MicrocephError {
-  const codes = new Set(failed.map((line) => line.cause?.code));
-  const [only] = codes;
-  const shared = codes.size === 1 && isErrorCode(only) ? only : undefined;
-  const texts = failed.map((line) => {
-    const text = (shared && line.cause?.message) ?? line.error;
-    // Most messages name the disk themselves.
-    return text.includes(line.path) ? text : `${line.path}: ${text}`;
-  });
-  const message =
-    failed.length === 1 ? `${texts[0]}` : `${failed.length} of ${all} disks failed: ${texts.join("; ")}`;
-  return new MicrocephError(shared ?? "PROGRAM_FAILED", message, { data: { failed } });
 }

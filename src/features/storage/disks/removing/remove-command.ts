@@ -69,11 +69,7 @@ export const removeCommands = [
         seconds,
         `the removal of osd.${osd} has not finished after ${seconds} s and continues in the background. To keep waiting: microceph disk remove ${osd}; to cancel: microceph disk remove ${osd} --cancel`,
       );
-      await session.print(result, (clean) =>
-        clean?.cleaned
-          ? `Removed osd.${osd}\n`
-          : `Removed osd.${osd}; its host is offline and will erase the disk when it comes back\n`,
-      );
+      await session.print(result, () => `Removed osd.${osd}\n`);
       if (result?.warnings) session.tell(result.warnings, warningLines);
     }),
 
@@ -132,9 +128,9 @@ export const removeCommands = [
         const text = `Replaced osd.${osd} with osd.${newOsd} on ${path}. No data depends on the old disk any more.\n`;
         return session.print({ osd, path, newOsd }, () => text);
       }
-      await session.print({ osd, path, ...(unchanged && { unchanged }) }, () =>
+      await session.printDetails({ osd, path, ...(unchanged && { unchanged }) }, () =>
         unchanged
-          ? `The disk of osd.${osd} has already been replaced with ${path}, so nothing was changed. To erase and fill that disk again, first run: microceph disk stop ${osd}\n`
+          ? `${session.headline("")} To erase and fill that disk again, first run: microceph disk stop ${osd}\n`
           : `Replaced the disk of osd.${osd} with ${path}; Ceph is copying the OSD's data to the new disk\n`,
       );
     }),
