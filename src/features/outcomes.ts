@@ -286,7 +286,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
     unless: (result) =>
       result.unchanged && unchanged(`The bucket ${result.name} already exists, and keeps its contents.`),
   },
-  configureS3Bucket: { says: ({ name }) => `Saved ${name}.` },
+  configureS3Bucket: {
+    says: ({ name }) => `Saved ${name}.`,
+    unless: (result) => result.unchanged && unchanged(`${result.name} already has these settings.`),
+  },
   abortS3Uploads: {
     says: ({ aborted }) => `Deleted ${counted(aborted, "unfinished upload")}.`,
     unless: ({ aborted }) => aborted === 0 && unchanged("The bucket has no unfinished uploads."),

@@ -66,7 +66,7 @@ export const bucketCommands: CliCommand[] = [
       parseQuota,
     )
     .option("--max-objects <count>", "maximum number of objects, or none", parseObjectLimit)
-    .run(async ({ client, print, tell }, bucket, { versioning, quota, maxObjects }) => {
+    .run(async ({ client, printDetails, tell }, bucket, { versioning, quota, maxObjects }) => {
       if (versioning === undefined && quota === undefined && maxObjects === undefined) {
         throw new MicrocephError("USAGE", "specify at least one of --versioning, --quota and --max-objects");
       }
@@ -76,7 +76,7 @@ export const bucketCommands: CliCommand[] = [
         quota_bytes: quota === "none" ? null : quota,
         quota_objects: maxObjects === "none" ? null : maxObjects,
       };
-      await print(client.configureS3Bucket(request), bucketText);
+      await printDetails(client.configureS3Bucket(request), bucketText);
       if (versioning === "on") tell([versioningWarning], warningLines);
     }),
 

@@ -1,3 +1,4 @@
+import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type BucketStats, bucketDetails } from "./bucket-stats.ts";
 import type { BucketChange, S3BucketDetails } from "./contract.ts";
@@ -17,12 +18,16 @@ export async function configureBucket(
   tools: BucketTools,
   name: string,
   change: BucketChange,
-): Promise<S3BucketDetails> {
+): Promise<S3BucketDetails & MaybeUnchanged> {
   const stats = await existingBucket(tools.run, name);
   // Versioning goes first, because only that step can be refused.
   if (change.versioning !== undefined) await setVersioning(tools, name, stats, change.versioning);
-  await setQuota(tools.run, name, bucketDetails(stats), change);
-  return bucketDetails(await existingBucket(tools.run, name));
+  const before = bucketDetails(stats);
+  await setQuota(tools.run, name, before, change);
+  const after = bucketDetails(await existingBucket(tools.run, name));
+  const isKnown = change.versioning === undefined || before.versioning !== "unknown";
+  const settings = ["versioning", "quota_bytes", "quota_objects"] as const;
+  return { ...after, ...unchangedIf(isKnown && settings.every((key) => before[key] === after[key])) };
 }
 
 async function setVersioning(

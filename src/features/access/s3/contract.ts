@@ -230,7 +230,7 @@ export const s3Endpoints = {
     summary: "Change the versioning or the quota of a bucket",
     params: s3BucketParams,
     body: bucketChange,
-    reply: s3BucketDetails,
+    reply: s3BucketDetails.extend({ unchanged: unchangedFlag }),
   },
   abortS3Uploads: {
     summary: "Delete the parts of a bucket's unfinished uploads",

@@ -31,8 +31,9 @@ export const feature: Feature<typeof crashEndpoints> = {
   handlers: {
     archiveCrashes: async (_, { cluster, signal }) => {
       const reports = await commandsOf(cluster).run(["crash", "ls-new"], { signal });
-      await commandsOf(cluster).run(["crash", "archive-all"], { signal });
-      return unchangedIf(Array.isArray(reports) && reports.length === 0);
+      const isNone = Array.isArray(reports) && reports.length === 0;
+      if (!isNone) await commandsOf(cluster).run(["crash", "archive-all"], { signal });
+      return unchangedIf(isNone);
     },
   },
   conditions: (node, { members }) => {

@@ -208,7 +208,7 @@ function buckets({ round }: Scene): Trial[] {
       call: "configureS3Bucket",
       input: { bucket, quota_bytes: 2 ** 28 },
       effect: { view: "s3Bucket", input: { bucket }, has: { quota_bytes: 2 ** 28 } },
-      twice: repeatable,
+      twice: onceOnly,
       gone: noBucket,
     },
     { call: "abortS3Uploads", input: { bucket, confirmed: true }, twice: needless, gone: noBucket },
