@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { type RouteName, routes } from "#features/routes.ts";
+import { toSee } from "#health/text.ts";
 import type { Json } from "#ids/json.ts";
 import { withDeadline } from "#process/deadline.ts";
 import { limitConnections } from "./connections.ts";
@@ -165,8 +166,9 @@ function addRoute(
           patienceMs(request),
         ).catch((error: unknown) => {
           if (route.method === "GET" || !isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
-          const message = `${target} did not respond in time but might have started the operation: check with \`microceph jobs list --target ${target}\``;
-          throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error });
+          const message = `${target} did not respond in time but might have started the operation`;
+          const hint = toSee("the jobs", "open", { words: ["jobs", "list", "--target", target] });
+          throw new MicrocephError("DEADLINE_EXCEEDED", message, { cause: error, hint });
         });
         if (forwarded === undefined) return;
         if (forwarded.status !== 202 || !wantsOutcome(request)) {

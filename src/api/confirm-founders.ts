@@ -32,10 +32,12 @@ export async function confirmFounders(shown: readonly Founder[], dialogue: Found
 function removalAdvice(founders: readonly Founder[]): string {
   const joining = founders.filter(({ isMember }) => !isMember).map(({ name }) => name);
   return [
+    // No button: the page removes a member, but cannot revoke its keys.
     "To remove a machine that is not yours, run `microceph cluster remove NAME --revoke` on one of your own machines.",
     ...(joining.length === 0
       ? []
       : [
+          // No button: this belongs with the command above.
           `For a machine that has not finished joining (${joining.join(", ")}), run \`microceph mesh deny NAME\` instead.`,
         ]),
     "Then try again.",

@@ -119,9 +119,9 @@ export class Session {
    * standard error, unless it has been printed.
    */
   conclude(): void {
-    const { kind, code, text = "" } = this.changes.take() ?? {};
+    const { kind, code, hint, text = "" } = this.changes.take() ?? {};
     const message = text.replace(/\.$/, "");
-    if (isErrorCode(code)) throw new MicrocephError(code, message);
+    if (isErrorCode(code)) throw new MicrocephError(code, message, { hint });
     // A later version can report a code that this version does not know.
     if (code !== undefined) throw new MicrocephError("PROGRAM_FAILED", `${message} [${code}]`);
     if (kind === "partial" || (kind && this.format === "table")) this.tell(text, (clean) => `${clean}\n`);

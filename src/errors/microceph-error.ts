@@ -1,4 +1,5 @@
 import { type PageAdvice, pageAdvice } from "#health/report.ts";
+import { snapOf } from "#health/snap.ts";
 import { sentence, type Text } from "#health/text.ts";
 import { type ErrorCode, errorCodes, isErrorCode } from "./codes.ts";
 
@@ -70,10 +71,14 @@ export class MicrocephError extends Error {
 }
 
 function ownAdviceOf({ hint, advice }: ErrorDetails): OwnAdvice {
-  if (hint === undefined) return {};
-  if (typeof hint === "string") return { hint, ...(advice && { advice }) };
-  const { text, command } = sentence(hint);
-  return { hint: command === null ? text : `${text} ${command}`, advice: pageAdvice(hint) };
+  if (typeof hint !== "object") return { ...(hint !== undefined && { hint }), ...(advice && { advice }) };
+  // The page creates errors too, and a browser has no `process`.
+  const snap = snapOf(globalThis.process?.env ?? {});
+  const { text, command } = sentence(hint, { view: "terminal", snap });
+  return {
+    hint: command === null ? text : `${text} ${command}`,
+    advice: advice ?? pageAdvice(hint, { snap }),
+  };
 }
 
 export function isMicrocephError(error: unknown, code?: ErrorCode): error is MicrocephError {

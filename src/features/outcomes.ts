@@ -148,11 +148,16 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
         : `${node} is back in service.`,
     unless: ({ node, done, steps, offline, unchanged: isSame }, request) => {
       if (!done) {
-        const { error: reason = "a step has failed", advice } = steps.find(({ error }) => error !== "") ?? {};
+        const {
+          error: reason = "a step has failed",
+          hint,
+          advice,
+        } = steps.find(({ error }) => error !== "") ?? {};
         if (request === undefined) return failed("MAINTENANCE_FAILED", reason);
         const headline = `Maintenance of ${node} cannot ${request.status === "maintenance" ? "start" : "end"}`;
         return {
           ...failed("MAINTENANCE_FAILED", `${headline}: ${reason}`),
+          ...(hint && { hint }),
           ...(advice && { advice, headline }),
         };
       }

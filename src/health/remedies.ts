@@ -10,20 +10,49 @@ interface Shell {
 export type View = keyof typeof viewTitles;
 
 const viewTitles = {
+  accounts: "accounts",
   alerts: "alerts",
   backups: "backups",
   buckets: "buckets",
   clients: "clients",
   disks: "disks",
+  find: "the search",
+  history: "history",
   images: "virtual disks",
   nodes: "nodes",
   shares: "shares",
   snapshots: "snapshots",
+  system: "updates",
   users: "share users",
 } as const;
 
+/** The view that does the work of the commands that begin with each word. */
+const viewOfCommands = {
+  account: "accounts",
+  alert: "alerts",
+  backup: "backups",
+  cluster: "nodes",
+  connect: "clients",
+  disk: "disks",
+  find: "find",
+  image: "images",
+  jobs: "history",
+  mesh: "nodes",
+  nfs: "shares",
+  s3: "buckets",
+  share: "shares",
+  snapshot: "snapshots",
+  update: "system",
+  user: "users",
+} as const satisfies Record<string, View>;
+
+type Words = { readonly words: readonly [keyof typeof viewOfCommands, ...string[]] };
+
 /** A remedy has a button that performs it, or a link to the view that does, or a reason for having neither. */
-type OnPage = { readonly button: string } | { readonly view: View } | { readonly noButton: string };
+type OnPage =
+  | { readonly button: string }
+  | { readonly view: View | ((args: never) => View) }
+  | { readonly noButton: string };
 
 type Declared = OnPage & { readonly command: string | ((args: never, shell: Shell) => string) };
 
@@ -73,6 +102,12 @@ export function kernelMountCommand(fs: string, directory: string): string {
  * incidents, such as `status` and `doctor`, are not remedies, because they would show the same advice again.
  */
 export const remedies = {
+  /** Any command whose work the owner can also do in a view. */
+  open: {
+    view: ({ words: [first] }: Words) => viewOfCommands[first],
+    command: ({ words }: Words) => `microceph ${words.map(shellWord).join(" ")}`,
+  },
+
   // Disks and space
   addDisk: {
     button: "Add a disk",
@@ -231,6 +266,7 @@ export const remedies = {
   },
   declineUpdateSource: { ...terminalOnly, command: "microceph update channel --source none" },
   upgrade: { button: "Upgrade Ceph", command: "microceph cluster upgrade run" },
+  checkUpgrade: { view: "system", command: "microceph cluster upgrade check" },
   bootstrapCeph: { ...terminalOnly, command: "microceph cluster bootstrap-ceph" },
   previewTakeOver: { ...terminalOnly, command: "microceph cluster take-over --dry-run" },
   restartAllDaemons: { ...terminalOnly, command: "microceph cluster upgrade run --all" },
@@ -306,6 +342,7 @@ export const remedies = {
     command: ({ name, node }: Named & { readonly node?: string }) =>
       node === undefined ? sh`microceph enable ${name}` : sh`microceph enable ${name} --target ${node}`,
   },
+  restartSmb: { ...terminalOnly, command: "microceph restart smb" },
   addGateway: { ...terminalOnly, command: "microceph enable rgw --count 2" },
   serviceHelp: { ...help, command: ({ name }: Named) => sh`microceph enable ${name} --help` },
   fixVirtualIp: {
@@ -440,7 +477,7 @@ export const remedies = {
     command: ({ name }: Named) => sh`microceph backup forget SOURCE --from ${name}`,
   },
   setBackupPassphrase: {
-    view: "backups",
+    ...terminalOnly,
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
   },
   removeImage: {
@@ -570,6 +607,12 @@ export const remedies = {
     command: ({ calls }: { readonly calls: readonly string[] }, { ceph }: Shell) =>
       calls.map((call) => `${ceph} ${call}`).join(" && "),
   },
+  rbd: {
+    ...cephTool,
+    // The arguments are quoted for a shell.
+    command: ({ call }: { readonly call: string }, { snap }: Shell) =>
+      `${snap === undefined ? "" : `${snap}.`}rbd ${call}`,
+  },
 
   // The host
   restartDaemon: {
@@ -637,8 +680,9 @@ export function commandOf({ kind, args }: Remedy, snap?: string): string {
 }
 
 /** `view` is set if the button is a link. Null if the page has no button for the remedy. */
-export function buttonOf({ kind }: Remedy): { readonly label: string; readonly view?: View } | null {
+export function buttonOf({ kind, args }: Remedy): { readonly label: string; readonly view?: View } | null {
   const declared: Declared = remedies[kind];
-  if ("view" in declared) return { label: `Go to ${viewTitles[declared.view]}`, view: declared.view };
-  return "button" in declared ? { label: declared.button } : null;
+  if (!("view" in declared)) return "button" in declared ? { label: declared.button } : null;
+  const view = typeof declared.view === "string" ? declared.view : declared.view(args as never);
+  return { label: `Go to ${viewTitles[view]}`, view };
 }

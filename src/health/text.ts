@@ -40,9 +40,23 @@ export function say(prose: TemplateStringsArray, ...values: readonly (Text | str
 }
 
 /** A passage that the page words differently as a whole. */
-export function worded(inTerminal: Text, onPage: Text): Text {
-  return { parts: [{ terminal: inTerminal, page: onPage }] };
+export function worded(forTerminal: Text, forPage: Text): Text {
+  return { parts: [{ terminal: forTerminal, page: forPage }] };
 }
+
+export function joined(texts: readonly Text[], separator = " "): Text {
+  return { parts: texts.flatMap((one, at) => say`${at === 0 ? "" : separator}${one}`.parts) };
+}
+
+/** A passage that the page omits. */
+export function inTerminal(text: Text): Text {
+  return worded(text, say``);
+}
+
+const statusCommand = "`microceph status`";
+/** The place that lists the incidents. A refusal may point there, but an incident's advice would repeat itself. */
+export const overview = worded(say`${statusCommand}`, say`the overview`);
+export const checkOverview = say`{run|check} ${overview}`;
 
 export const thisNode: Text = { parts: [{ isSelf: true }] };
 
@@ -84,6 +98,11 @@ export function withCommand(...call: RemedyCall): Text {
   return unlessButton(named, say` with ${naming(named, "quoted")}`, naming(named, "unmentioned"));
 }
 
+/** A remedy that only shows something: "run `COMMAND` to see the shares", or "check the shares" with a button. */
+export function toSee(what: string, ...call: RemedyCall): Text {
+  return worded(say`${mayRun(...call)} to see ${what}`, say`check ${what}${withCommand(...call)}`);
+}
+
 /** A remedy as a noun: "`COMMAND`", or "“Button”". */
 export function mention(...call: RemedyCall): Text {
   return naming(remedy(...call), "quoted");
@@ -110,7 +129,7 @@ function render(text: Text, reader: Reader, isSentence: boolean): Rendered {
   let command: string | null = null;
   let written = "";
   const writeProse = (prose: string): void => {
-    const isStart = isSentence && written === "" && !lowercaseName.test(prose);
+    const isStart = ((isSentence && written === "") || written.endsWith(". ")) && !lowercaseName.test(prose);
     written += isStart ? prose.charAt(0).toUpperCase() + prose.slice(1) : prose;
   };
   const write = (part: Part): void => {

@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { clause, run, say } from "#health/text.ts";
 import type { Fsid } from "#ids/ids.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
@@ -9,7 +10,7 @@ import type { HasClocks } from "./member/member-roles.ts";
  * to boot.
  */
 export const cephWaitTimeoutMs = 300_000;
-const help = "to see which nodes are offline, run: microceph mesh status";
+const help = say`to see which nodes are offline, ${run("listNodes")}`;
 
 /**
  * Makes a job wait until Ceph's monitors answer. Meanwhile, the job's progress text tells the operator what to check. A
@@ -23,12 +24,11 @@ export async function untilCephAnswers(
   const isLate = after(cluster, cephWaitTimeoutMs);
   const onWait = (): void => {
     if (!isResumed && isLate()) {
-      throw new MicrocephError(
-        "CEPH_UNREACHABLE",
-        `Ceph's monitors do not answer, so nothing was changed; ${help}`,
-      );
+      throw new MicrocephError("CEPH_UNREACHABLE", "Ceph's monitors do not answer, so nothing was changed", {
+        hint: help,
+      });
     }
-    report(0, `waiting for Ceph's monitors; ${help}`);
+    report(0, `waiting for Ceph's monitors; ${clause(help)}`);
   };
   await cluster.whenCephAnswers(onWait, signal);
 }

@@ -8,6 +8,7 @@ import type { NodeContext } from "./node-context.ts";
  */
 export const quorumWaitTimeoutMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";
+// No button: the recovery must work while the cluster cannot serve the page.
 const help = "if the unreachable voters are permanently lost, run: microceph cluster recover --dry-run";
 
 /**

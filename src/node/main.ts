@@ -1,12 +1,13 @@
 import { mkdir } from "node:fs/promises";
 import { pino } from "pino";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { snapOf } from "#health/snap.ts";
 import { isOnReadOnlyFileSystem, readOnly } from "#state/store/store-errors.ts";
 import { installedVersions } from "#version/installed.ts";
 import { Daemon } from "./daemon.ts";
 import { interfaceProblem } from "./network/chosen-interfaces.ts";
 import { keepLogLine } from "./recent-log.ts";
-import { daemonUsage, parseSettings, snapOf } from "./settings.ts";
+import { daemonUsage, parseSettings } from "./settings.ts";
 import { isStoredMember } from "./startup/stored-membership.ts";
 import { exitOnUncaughtErrors } from "./uncaught-errors.ts";
 

@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { snapOf } from "#health/snap.ts";
 import { closest } from "#ids/closest.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import { shortestTtlSeconds } from "#state/etcd/etcd-arguments.ts";
@@ -314,11 +315,4 @@ function parse(args: readonly string[]) {
       meant === undefined ? messageOf(error) : `Unknown option '--${unknown}'; did you mean --${meant}?`;
     throw new MicrocephError("USAGE", text, { cause: error });
   }
-}
-
-/** The name of the snap in which this daemon runs; undefined outside a snap. */
-export function snapOf(environment: Readonly<Record<string, string | undefined>>): string | undefined {
-  // SNAP_INSTANCE_NAME alone does not prove that this daemon runs in a snap, because a daemon that is started from
-  // another snap's shell inherits that snap's variables.
-  return environment.MICROCEPH_PROGRAMS === "inherit" ? environment.SNAP_INSTANCE_NAME : undefined;
 }

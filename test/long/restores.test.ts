@@ -249,7 +249,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       const encrypted = await filesOf("small");
       expect
         .soft(await refusal("small good --in-place"))
-        .toMatch(/30\.00 MiB.*40\.00 MiB.*--delete.*RESTORE_REFUSED/s);
+        .toMatch(/30\.00 MiB.*40\.00 MiB.*RESTORE_REFUSED.*--delete/s);
       // A restore from a backup relies on Ceph's figure for the usage, which lags some seconds behind the writes.
       const info = "ceph fs subvolume info shares small --group_name microceph-shares";
       await expect

@@ -20,7 +20,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   state: ["errors", "files", "health", "ids", "process", "version", "types:mesh"],
   ceph: ["errors", "files", "health", "ids", "process", "python", "version"],
   control: ["ceph", "errors", "files", "health", "ids", "process", "types:state"],
-  api: ["errors", "ids", "process"],
+  api: ["errors", "health", "ids", "process"],
   cli: ["api", "errors", "files", "health", "ids", "version"],
   node: [
     "api",

@@ -15,6 +15,8 @@ export interface Outcome {
   readonly headline?: string;
   /** What to do about that error. */
   readonly advice?: PlainAdvice;
+  /** The advice for a terminal. */
+  readonly hint?: string;
 }
 
 export const outcomeNames: Readonly<Record<OutcomeKind, string>> = {

@@ -1,5 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 import { coalesceCalls } from "#process/coalesce-calls.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
@@ -196,7 +197,7 @@ export async function findDevice(path: string, devices: readonly BlockDevice[]):
   const found = real === undefined ? undefined : await stat(real).catch(ignoreAbsent);
   if (found === undefined) {
     throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} does not exist on this node`, {
-      hint: "Run `microceph disk list` to see the disks of this node.",
+      hint: toSee("the disks of this node", "listDisks"),
     });
   }
   if (!found.isBlockDevice()) {

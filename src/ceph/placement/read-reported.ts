@@ -1,4 +1,5 @@
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { overview, say } from "#health/text.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import type { CallOptions } from "../command/commands.ts";
 import type { Placement } from "./placement-model.ts";
@@ -45,6 +46,7 @@ export async function readReported(
   if (reported !== undefined) return reported;
   throw new MicrocephError(
     "DEADLINE_EXCEEDED",
-    `timed out waiting for Ceph's manager to report how full each OSD is${cause}; check \`microceph status\`, then try again`,
+    `timed out waiting for Ceph's manager to report how full each OSD is${cause}`,
+    { hint: say`check ${overview}, then try again` },
   );
 }

@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say } from "#health/text.ts";
 import { PeriodicTask } from "#process/periodic-task.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import { writableDirectories } from "./account.ts";
@@ -206,7 +207,7 @@ export class ProcessRunner implements Runner {
         "NOT_READY",
         `${directory.unit} is stopped because the cluster is shutting down`,
         {
-          hint: "To start Ceph again, run `microceph cluster shutdown --cancel`.",
+          hint: say`to start {Ceph|the cluster} again, ${mayRun("cancelShutdown")}`,
         },
       );
     }

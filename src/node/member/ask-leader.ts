@@ -1,5 +1,6 @@
 import type { ForwardRequest } from "#api/handlers.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, overview, say, withCommand, worded } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { untilAnswered } from "#process/until-answered.ts";
@@ -91,8 +92,7 @@ export async function cancelOnLeader(
     if (!isMicrocephError(cause) || signal.aborted) throw cause;
     if (cause.code !== "REMOVAL_TOO_LATE" && cause.code !== "NOT_FOUND") {
       const message = `the cancellation has not reached the cluster's leader yet, so the removal might still go on: ${cause.message}`;
-      const hint =
-        "The cancellation takes effect when this node reaches a majority again. Check `microceph status` then.";
+      const hint = say`the cancellation takes effect when this node reaches a majority again. Check ${overview} then`;
       throw new MicrocephError("NO_QUORUM", message, { cause, hint });
     }
   }
@@ -128,6 +128,6 @@ function noLeader(isMajorityOnline: boolean): MicrocephError {
   if (!isMajorityOnline)
     return new MicrocephError("NO_QUORUM", "the cluster has no reachable leader to make this change");
   return new MicrocephError("NO_QUORUM", "most voters are online, but they have not elected a leader yet", {
-    hint: "Repeat the command in ten seconds. If it fails again, run `microceph mesh status`.",
+    hint: say`{repeat the command|try again} in ten seconds. If it fails again, ${worded(mayRun("listNodes"), say`check the nodes${withCommand("listNodes")}`)}`,
   });
 }

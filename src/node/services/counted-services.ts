@@ -142,6 +142,7 @@ function pinnableMonitors(cluster: KnowsMembers): number {
   if (monitorCount > 1) return monitorCount;
   throw needed(
     "mon",
+    // No button: only a command moves a monitor.
     "a cluster of one or two members has exactly one monitor; to move the monitor, run: microceph cluster migrate SOURCE DESTINATION",
   );
 }

@@ -137,8 +137,10 @@ function pinningHint(
   );
   const intro = "The cluster chooses this service's members.";
   if (others.length === 0)
+    // No button: only a command disables a service.
     return `${intro} To stop the service, run \`microceph disable ${kind.type} --all\`. Nothing was changed.`;
   const targets = others.map((name) => `--target ${shellWord(name)}`).join(" ");
+  // No button: only a command disables a service.
   return `${intro} To run the service only on ${others.join(", ")}, from where it will not move, run \`microceph enable ${kind.type} --count ${others.length} ${targets}\`. Nothing was changed.`;
 }
 

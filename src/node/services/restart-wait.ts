@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkOverview, mayRun, mention, say, worded } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import type { JobTools } from "../jobs.ts";
@@ -31,6 +32,6 @@ export async function untilRestarted(
   };
   if (await pollUntil(check, { deadlineMs: restartTimeoutMs, intervalMs: 250, signal })) return;
   throw new MicrocephError("DEADLINE_EXCEEDED", `timed out waiting for ${step}`, {
-    hint: `The change is stored and continues in the background, so do not repeat the command. To see the cause, run \`microceph status\` and \`microceph explain ${service}\`.`,
+    hint: say`the change is stored and continues in the background, so do not repeat {the command|it}. To see the cause, ${checkOverview} and ${worded(mention("explain", { subject: service }), mayRun("explain", { subject: service }))}`,
   });
 }

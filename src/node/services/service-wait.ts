@@ -7,6 +7,7 @@ import type { Deployed } from "#control/services/placed-daemons.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { outdatedReason } from "#health/stored-sentences.ts";
+import { mayRun, say } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { MemberWork } from "../define-job.ts";
 import { isAlive, type NamedMember } from "../member/cluster-report.ts";
@@ -101,7 +102,8 @@ export async function waitForService(
       const names = open.map(({ node }) => node).join(", ") || "offline members";
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        `timed out waiting for ${service} on ${names} (${progressOf(cluster, kind)}); the change continues in the background: see \`microceph explain ${service}\``,
+        `timed out waiting for ${service} on ${names} (${progressOf(cluster, kind)}); the change continues in the background`,
+        { hint: say`to see the cause, ${mayRun("explain", { subject: service })}` },
       );
     }
     requestRetry();

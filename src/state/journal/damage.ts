@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkOverview, say } from "#health/text.ts";
 import { canonicalJson } from "#ids/canonical-json.ts";
 import type { Json } from "#ids/json.ts";
 import type { RecordSink } from "./read-records.ts";
@@ -19,7 +20,7 @@ export interface Damage {
 
 export function damagedError(key: string): MicrocephError {
   return new MicrocephError("STATE_CORRUPT", `the value of ${key} in this node's etcd is damaged`, {
-    hint: "The voter repairs its etcd within a minute if it can. If the error remains, run `microceph status`.",
+    hint: say`the voter repairs its etcd within a minute if it can. If the error remains, ${checkOverview}`,
     data: { key },
   });
 }

@@ -1,5 +1,6 @@
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { checkOverview, mayRun, say } from "#health/text.ts";
 import type { ClusterId, EntryId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import type { Compare, EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
@@ -207,7 +208,7 @@ export class JournalWriter {
       throw new MicrocephError(
         "STATE_CORRUPT",
         "the decision was not recorded, because this node's copy of the cluster's key is damaged",
-        { hint: "Restart microcephd on this node, and then run `microceph status`." },
+        { hint: say`restart microcephd on this node, and then ${checkOverview}` },
       );
     }
     return record;
@@ -257,7 +258,7 @@ export class JournalWriter {
       "STATE_CORRUPT",
       "etcd has lost recent cluster decisions that this node has already recorded",
       {
-        hint: "If this host was rolled back to a snapshot, run `microceph cluster recover --rolled-back`.",
+        hint: say`if this host was rolled back to a snapshot, ${mayRun("recoverRollback")}`,
       },
     );
   }

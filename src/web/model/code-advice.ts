@@ -11,7 +11,7 @@ export const foreignOutputHeadlines: ByCode<string> = {
   CEPH_REFUSED: "the storage system has rejected the request",
 } satisfies Partial<Record<ErrorCode, string>>;
 
-const checkOverview = say`check the overview for a problem, and then try again`;
+const checkAndRetry = say`check the overview for a problem, and then try again`;
 const switchNodesOn = say`switch the offline nodes on, check their network cables, and then try again${recommend("listNodes")}`;
 const tryAgain = say`try again`;
 
@@ -19,16 +19,16 @@ const tryAgain = say`try again`;
 export const codeAdvice: ByCode<Text | ""> = {
   USAGE: "",
   INTERNAL: say`try again. If the fault returns, choose “Save a problem report” under Checks, and report the fault`,
-  PROGRAM_FAILED: checkOverview,
-  CEPH_REFUSED: checkOverview,
-  NOT_READY: checkOverview,
-  DEADLINE_EXCEEDED: checkOverview,
-  CEPH_DAEMON_DOWN: checkOverview,
-  CEPHFS_MOUNT_FAILED: checkOverview,
-  STOP_REFUSED: checkOverview,
-  UPGRADE_BLOCKED: checkOverview,
-  MAINTENANCE_FAILED: checkOverview,
-  ROLLOUT_REFUSED: checkOverview,
+  PROGRAM_FAILED: checkAndRetry,
+  CEPH_REFUSED: checkAndRetry,
+  NOT_READY: checkAndRetry,
+  DEADLINE_EXCEEDED: checkAndRetry,
+  CEPH_DAEMON_DOWN: checkAndRetry,
+  CEPHFS_MOUNT_FAILED: checkAndRetry,
+  STOP_REFUSED: checkAndRetry,
+  UPGRADE_BLOCKED: checkAndRetry,
+  MAINTENANCE_FAILED: checkAndRetry,
+  ROLLOUT_REFUSED: checkAndRetry,
   ROLLOUT_FAILED: say`the overview shows what you can do`,
   NO_QUORUM: switchNodesOn,
   CEPH_UNREACHABLE: switchNodesOn,
@@ -60,5 +60,25 @@ export const codeAdvice: ByCode<Text | ""> = {
   CLIENT_CONNECTED: say`stop using the storage on that client, and then try again`,
   ADDRESS_IN_USE: say`choose an unused address`,
   UPDATES_HELD: say`${mayRun("unholdUpdates")} first`,
+  ALREADY_INITIALIZED: "",
+  REMOVAL_TOO_LATE: say`to use the disk again, ${run("addDisk", {})}`,
+  ENCRYPTION_UNSUPPORTED: say`install what is missing on the node, and then try again`,
+  ENCRYPTION_NEEDED: say`use a disk in a node that supports encryption, or choose to store the data unencrypted`,
+  ENCRYPTION_KEY_WRONG: say`check that this is the right disk`,
+  DISK_KEY_LOST: say`do not restart the disk's node, and replace the disk${recommend("listDisks")}`,
+  DISK_NOT_EXPANDED: say`if the message names Ceph's version, upgrade Ceph and try again. Otherwise replace the disk`,
+  POOL_FULL: checkAndRetry,
+  USED_BY_SHARE: say`change or remove the share instead`,
+  SHARE_EXPOSED: say`end the access that the message names, and then try again`,
+  SECOND_WRITER: say`remove the NFS export that the message names, and then try again${recommend("listExports")}`,
+  GATEWAY_NEEDED: say`turn S3 on if it is off. Otherwise ${mayRun("explain", { subject: "rgw" })}`,
+  SERVICE_REFUSED: say`correct the cause, and try again`,
+  NO_DHCP_LEASE: say`check that the router is on, or enter an unused address`,
+  BACKUP_PASSPHRASE_WRONG: say`add the backup target with the current passphrase of its backups`,
+  BACKUP_TARGET_FULL: say`free some space, add a larger backup target, or keep fewer backups${recommend("listBackups")}`,
+  BACKUP_INCOMPLETE: say`correct the cause, and try again`,
+  BACKUP_DAMAGED: say`back up to another target first. Then repair the damaged backups as the manual describes`,
+  NO_RELEASE: say`check the channel of the updates`,
+  UPDATE_UNREACHABLE: say`check that a node can reach the repository of the updates, and then try again`,
   CONFIRMATION_NEEDED: say`type the phrase exactly as it is shown`,
 } satisfies Partial<Record<ErrorCode, Text | "">>;

@@ -8,6 +8,7 @@ import { TestIo } from "../cli/run-in-process.ts";
 
 /** One value for every argument that some remedy takes. */
 const args = {
+  call: "ls",
   calls: ["health detail"],
   disk: "0123456789ab",
   encrypt: true,
@@ -43,6 +44,7 @@ const args = {
   subject: "mon",
   systemUpdates: true,
   url: "/mnt/usb",
+  words: ["share", "list"],
   yes: true,
   zone: "attic",
 };
@@ -105,16 +107,38 @@ it("gives every remedy a button, or a reason for lacking one", () => {
   expect(unexplained).toEqual([]);
 });
 
+const source = resolve(import.meta.dirname, "../../../src");
+const sources = readdirSync(source, { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".ts"))
+  .map((name) => ({ name, code: readFileSync(join(source, name), "utf8") }));
+
 it("finds no command in a text except as a remedy", () => {
-  const source = resolve(import.meta.dirname, "../../../src");
-  const files = readdirSync(source, { recursive: true, encoding: "utf8" }).filter((name) =>
-    name.endsWith(".ts"),
-  );
-  const templates = files.flatMap((name) =>
-    [...readFileSync(join(source, name), "utf8").matchAll(/\bsay`.*/g)].map(([line]) => `${name}: ${line}`),
+  const templates = sources.flatMap(({ name, code }) =>
+    [...code.matchAll(/\bsay`.*/g)].map(([line]) => `${name}: ${line}`),
   );
   expect(templates.length).toBeGreaterThan(5);
   expect(templates.filter((line) => /\\`|\b(?:micro)?ceph [a-z]/.test(line))).toEqual([]);
+});
+
+it("names only commands and options that exist in the remedies that open a view", () => {
+  const calls = sources.flatMap(({ code }) => [...code.matchAll(/"open", \{\s*words: \[(.*?)\]/gs)]);
+  const wrong = calls.flatMap(([, list = ""]) => {
+    const words = [...list.matchAll(/"(.*?)"/g)].map(([, word = ""]) => word);
+    const named = words.reduce(
+      (parent, word) => parent.commands.find((one) => one.name() === word) ?? parent,
+      program,
+    );
+    const options = named
+      .createHelp()
+      .visibleOptions(named)
+      .concat(program.options)
+      .map(({ long }) => long);
+    const exists =
+      named.commands.length === 0 && words.every((word) => !word.startsWith("--") || options.includes(word));
+    return exists ? [] : words.join(" ");
+  });
+  expect(calls.length).toBeGreaterThan(5);
+  expect(wrong).toEqual([]);
 });
 
 it("quotes names for a shell, and uses the snap's own ceph", () => {

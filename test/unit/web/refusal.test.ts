@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { errorEnvelope } from "#api/contract/envelope.ts";
 import { refusal as planRefusal } from "#api/contract/shape.ts";
@@ -6,7 +6,7 @@ import { errorFromEnvelope, errorReply } from "#api/envelopes.ts";
 import { validated } from "#api/validated.ts";
 import { errorCodes } from "#errors/codes.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { run, say } from "#health/text.ts";
+import { mayRun, overview, run, say, toSee } from "#health/text.ts";
 import { shownRefusal } from "#node/refusal.ts";
 import { Refusal } from "#web/model/refusal.ts";
 
@@ -58,6 +58,28 @@ describe("a refusal with a remedy", () => {
     const refused = planRefusal.parse(shownRefusal(error));
     expect(refused && Refusal.reported(refused).advice).toEqual(advice);
   });
+});
+
+it("leads to the view that does the work of a command", () => {
+  const hint = say`${toSee("its keys", "open", { words: ["s3", "user", "key", "Zoë"] })}. ${overview} shows the rest`;
+  const reply = errorReply(new MicrocephError("NOT_FOUND", "there is no such key", { hint }));
+  expect(reply.metadata.remedy).toBe(
+    "Run `microceph s3 user key 'Zoë'` to see its keys. `microceph status` shows the rest.",
+  );
+  expect(onPage(reply).advice).toMatchObject({
+    text: "Check its keys. The overview shows the rest.",
+    buttons: [{ label: "Go to buckets", view: "buckets" }],
+  });
+});
+
+it("names Ceph's programs with the snap's prefix", () => {
+  vi.stubEnv("MICROCEPH_PROGRAMS", "inherit");
+  vi.stubEnv("SNAP_INSTANCE_NAME", "mesh");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const hint = say`${mayRun("ceph", { calls: ["osd tree"] })}, or ${mayRun("rbd", { call: "ls" })}`;
+  const reply = errorReply(new MicrocephError("NOT_FOUND", "there is no such image", { hint }));
+  const expected = "Run `mesh.ceph osd tree`, or run `mesh.rbd ls`.";
+  expect([reply.metadata.remedy, onPage(reply).advice?.text]).toEqual([expected, expected]);
 });
 
 describe("a refusal of 0.4.0", () => {

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { exists } from "#files/exists.ts";
+import { mayRun, say } from "#health/text.ts";
 import type { Handle } from "#ids/ids.ts";
 import type { CephPaths } from "../../config/ceph-paths.ts";
 
@@ -19,7 +20,7 @@ export async function assertNotHalted(paths: CephPaths, handle: Handle): Promise
     "NOT_READY",
     `the monitor ${handle} stays stopped, because its host was rolled back to a snapshot`,
     {
-      hint: "Run `microceph cluster recover --rolled-back`.",
+      hint: say`${mayRun("recoverRollback")}`,
     },
   );
 }

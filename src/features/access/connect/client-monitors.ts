@@ -2,7 +2,7 @@ import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { mayRun, say } from "#health/text.ts";
+import { mayRun, say, withCommand, worded } from "#health/text.ts";
 import { isOffline } from "#mesh/presence/presence-member.ts";
 import type { Call } from "#node/call.ts";
 import type { Guards } from "#node/feature.ts";
@@ -53,6 +53,7 @@ export function listClients(cluster: KnowsCephAccess & Pick<MemberContext, "docu
   return clientRecords(cluster).map((record) => clientRow(record, monitors, shares));
 }
 
+// No button: only the terminal's wording uses this command.
 const commandFor = ({ kind, name }: Pick<ClientRecord, "kind" | "name">): string =>
   `\`microceph connect ${kind} ${name}\``;
 
@@ -104,7 +105,7 @@ function refuseStranding({ daemon: { cluster } }: Call, nodes: readonly string[]
     `without the monitor on ${vacating.map(({ name }) => name).join(", ")}, these clients might not know the address of any monitor: ${names.join(", ")}`,
     {
       data: { clients: names },
-      hint: `Run ${stranded.map(commandFor).join(", ")} and paste the output on each client. If a client no longer exists, remove it with \`microceph connect remove NAME\`.`,
+      hint: say`${worded(say`run ${stranded.map(commandFor).join(", ")}`, say`connect each of these clients again,`)} and paste the output on each client. If a client no longer exists, {remove|disconnect} it${withCommand("removeClient", { name: "NAME" })}`,
     },
   );
 }

@@ -15,6 +15,7 @@ import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
 import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { mention, say, toSee, worded } from "#health/text.ts";
 import type { Handler } from "#node/feature.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { accessOf, pathsOf } from "#node/runtime-of.ts";
@@ -82,7 +83,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { daemon,
   if (user !== undefined && previous === undefined) {
     throw new MicrocephError(
       "NAME_TAKEN",
-      `Ceph already has a user ${entity} that microceph connect did not create`,
+      `Ceph already has a user ${entity} that does not belong to a connected client`,
       { hint: "Choose another name for the client." },
     );
   }
@@ -96,6 +97,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { daemon,
   if (request.newer_key && older) {
     throw new MicrocephError(
       "USAGE",
+      // No button: only the command has --newer-key.
       `${name} already has a key of the older type (aes), and \`microceph connect\` never replaces an existing key`,
       { hint: `Run \`microceph client rekey ${entity}\` first, or omit \`--newer-key\`.` },
     );
@@ -164,7 +166,10 @@ async function refuseConnected(
   const use = describeUse(await connectedClients(cluster, signal), entityOf(name));
   if (use === null) return;
   throw new MicrocephError("CLIENT_CONNECTED", `${use} ${loss}, ${name} could lose unwritten data`, {
-    hint: `Paste the output of \`microceph connect remove ${name} --dry-run\` on the client first${alternative}.`,
+    hint: worded(
+      say`paste the output of ${mention("open", { words: ["connect", "remove", name, "--dry-run"] })} on the client first${alternative}`,
+      say`stop using the storage on that client, and then try again`,
+    ),
   });
 }
 
@@ -174,7 +179,7 @@ export const disconnectClient: Handler<"disconnectClient"> = async (request, { c
   const record = clientRecords(cluster).find((one) => one.name === name);
   if (record === undefined) {
     throw new MicrocephError("NOT_FOUND", `no client is named ${name}`, {
-      hint: "Run `microceph connect list` to see the clients.",
+      hint: toSee("the clients", "open", { words: ["connect", "list"] }),
     });
   }
   const script = undoScript({ ...record, fsid: accessOf(cluster).fsid });

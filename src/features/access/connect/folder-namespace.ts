@@ -1,5 +1,6 @@
 import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say, withCommand, worded } from "#health/text.ts";
 import { pathOf } from "./storage-plan.ts";
 
 // Only the metadata servers know paths. The OSDs can tell a folder's data from the rest of the file system only if that
@@ -43,11 +44,12 @@ export function unconfinableFolder({ fs, folder }: Folder, owner: string | undef
       },
     );
   }
+  const options = `\`--fs ${fs} --folder ${folder}\``;
   return new MicrocephError(
     "SHARE_EXPOSED",
     `the key of ${owner} cannot read the files in ${path}, because that folder was replaced, for example by a restore`,
     {
-      hint: `Run \`microceph connect remove ${owner}\`, which keeps the files. Then connect ${owner} again with \`--fs ${fs} --folder ${folder}\`, which also gives its key the data of the shares in ${fs}, or with a new --folder into which you copy the files.`,
+      hint: say`${worded(say`${mayRun("removeClient", { name: owner })}`, say`disconnect ${owner}${withCommand("removeClient", { name: owner })}`)}, which keeps the files. Then connect ${owner} again with ${worded(say`${options}`, say`the same folder`)}, which also gives its key the data of the shares in ${fs}, or with a new {--folder|folder} into which you copy the files`,
       data,
     },
   );

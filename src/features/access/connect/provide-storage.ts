@@ -13,6 +13,7 @@ import { companionOf } from "#features/storage/pools/data-companion.ts";
 import { makePools } from "#features/storage/pools/new-pools.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { fileSystemsWithShares } from "#features/storage/share-volumes/subvolumes.ts";
+import { say, withCommand } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import type { Json } from "#ids/json.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -175,10 +176,9 @@ function checkImage(
   if (info === undefined) {
     if (named && size === undefined) throw missingImage(spec);
   } else if (size !== undefined && size !== info.size) {
-    throw new MicrocephError(
-      "USAGE",
-      `the image ${spec} already exists with ${info.size} bytes; omit --size, or enlarge the image with \`microceph image grow\``,
-    );
+    throw new MicrocephError("USAGE", `the image ${spec} already exists with ${info.size} bytes`, {
+      hint: say`{omit --size|choose another name}, or enlarge the image${withCommand("open", { words: ["image", "grow"] })}`,
+    });
   } else if (info.features.includes("journaling")) {
     throw new MicrocephError(
       "USAGE",

@@ -1,5 +1,6 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import { say, type Text, withCommand } from "#health/text.ts";
 import { type ClientKind, type ClientStorage, type ConnectRequest, storageName } from "./contract.ts";
 import type { ClientRecord } from "./records.ts";
 
@@ -61,10 +62,11 @@ export function planStorage(
   const kept = isNarrowing ? { ...request, fs: undefined, folder: undefined } : request;
   if (record !== undefined) checkUnchanged(kept, record);
   const named = { fs: request.fs ?? record?.fs, pool: (record ?? request).pool };
-  const hintFor = (create: string): string =>
+  // No button: the page cannot create a pool, and creates its file system by itself.
+  const hintFor = (create: string): string | Text =>
     record === undefined || isNarrowing
       ? `Check the name, or run \`microceph ${create}\` first.`
-      : `The client ${record.name} was set up with a file system that has since been removed. To set the client up with new, empty storage, run \`microceph connect remove ${record.name}\`, then run this command again.`;
+      : say`the client ${record.name} was set up with a file system that has since been removed. To set the client up with new, empty storage, {remove|disconnect} it${withCommand("removeClient", { name: record.name })}, and then try again`;
   if (named.fs != null && !existing.fileSystems.includes(named.fs)) {
     throw new MicrocephError("NOT_FOUND", `the file system ${named.fs} does not exist`, {
       hint: hintFor(`fs create ${named.fs}`),
@@ -75,7 +77,7 @@ export function planStorage(
       hint:
         record === undefined
           ? hintFor(`pool create ${named.pool}`)
-          : `If you renamed the pool, restore its name with \`ceph osd pool rename NEW-NAME ${named.pool}\`. If you removed the pool, run \`microceph connect remove ${record.name}\` to start again with empty storage.`,
+          : say`if you renamed the pool, restore its name${withCommand("ceph", { calls: [`osd pool rename NEW-NAME ${named.pool}`] })}. If you removed the pool, {remove|disconnect} the client${withCommand("removeClient", { name: record.name })} to start again with empty storage`,
     });
   }
   const storage =
@@ -138,7 +140,7 @@ function checkUnchanged(request: ConnectRequest, record: ClientRecord): void {
         ? `without --${changed}`
         : `with --${changed} ${record[changed]}`;
   throw new MicrocephError("NAME_TAKEN", `${record.name} is already connected ${difference}`, {
-    hint: `Choose another name, or run \`microceph connect remove ${record.name}\` first.`,
+    hint: say`choose another name, or first {remove|disconnect} that client${withCommand("removeClient", { name: record.name })}`,
   });
 }
 

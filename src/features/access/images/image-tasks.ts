@@ -1,8 +1,10 @@
 // The tasks of `ceph/images.py`. `rbd` would need several programs for each image, and changes images only by name.
+
 import { z } from "zod";
 import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
 import type { CallOptions } from "#ceph/command/commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 import type { NamedImage } from "./contract.ts";
 
 const readTimeoutMs = 25_000;
@@ -59,7 +61,7 @@ async function readImage(
   throw new MicrocephError(
     "NOT_FOUND",
     id === undefined ? `there is no image ${name}` : `the image ${name} was deleted, renamed or replaced`,
-    { hint: "Run `microceph image list` to see the images." },
+    { hint: toSee("the images", "open", { words: ["image", "list"] }) },
   );
 }
 

@@ -1,7 +1,7 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ClientRecord } from "#features/access/connect/records.ts";
 import { originOf } from "#features/storage/snapshots/names.ts";
-import { say, type Text, withCommand } from "#health/text.ts";
+import { inTerminal, mayRun, mention, say, type Text, withCommand } from "#health/text.ts";
 import { shortList } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { InspectedImage } from "./image-tasks.ts";
@@ -28,7 +28,7 @@ export function refuseNeededImage(image: InspectedImage, { client, isBeingRestor
   if (image.mirror === "primary") {
     refuse(
       "is mirrored to another site, which would delete its copy too",
-      `First stop the mirroring with \`microceph replication disable rbd ${spec}\`. That command deletes the other site's copy, unless you have promoted it there.`,
+      say`first stop the mirroring${withCommand("stopMirroringImage", { name })}. That command deletes the other site's copy, unless you have promoted it there`,
     );
   }
   if (isBeingRestored) refuse("is being restored from a snapshot", "Wait until the restore has ended.");
@@ -48,26 +48,29 @@ export function refuseNeededImage(image: InspectedImage, { client, isBeingRestor
   if (clones.length > 0) {
     refuse(
       `holds the data of its clones: ${shortList(clones, mostNames)}`,
-      "Delete each clone first, or make it independent with `rbd flatten IMAGE`.",
+      say`delete each clone first, or make it independent${withCommand("rbd", { call: "flatten IMAGE" })}`,
     );
   }
   const backup = image.snapshots.find((snapshot) => originOf(snapshot) === "backup");
   if (backup !== undefined) {
     refuse(
       "is being backed up, or its last backup was interrupted",
-      `Wait until the backup has ended. If none is running, start one, or run \`microceph snapshot remove ${shellWord(`image:${name}`)} ${shellWord(backup)} --force --yes-i-really-mean-it\`.`,
+      say`wait until the backup has ended. If none is running, start one${inTerminal(say`, or ${mayRun("open", { words: ["snapshot", "remove", `image:${name}`, backup, "--force", "--yes-i-really-mean-it"] })}`)}`,
     );
   }
   if (group !== null)
-    refuse(`belongs to the RBD group ${group}`, "First take it out with `rbd group image remove`.");
+    refuse(
+      `belongs to the RBD group ${group}`,
+      say`first take it out${withCommand("rbd", { call: "group image remove" })}`,
+    );
   if (image.isMigrating)
     refuse(
       "is being migrated",
-      `First run \`rbd migration commit ${spec}\` or \`rbd migration abort ${spec}\`.`,
+      say`first ${mayRun("rbd", { call: `migration commit ${spec}` })} or ${mention("rbd", { call: `migration abort ${spec}` })}`,
     );
   if (image.isDeferred)
     refuse(
       "was moved to Ceph's trash with an expiry date",
-      "Try again after that date, which `rbd trash ls --long POOL` shows.",
+      say`try again after that date, which ${mention("rbd", { call: "trash ls --long POOL" })} shows`,
     );
 }

@@ -62,6 +62,7 @@ export async function checkIngress(
   const address = request.vip ?? before?.vip;
   if (address === undefined) {
     throw new MicrocephError("USAGE", "the cluster has no virtual IP yet, so --vip is required", {
+      // No button: the page always names an address.
       hint: "To lease an address from your router, run: microceph enable ingress --vip dhcp",
     });
   }
@@ -82,6 +83,7 @@ export async function checkIngress(
   if (nfsPort !== undefined && nfs.size > 1) {
     throw new MicrocephError(
       "USAGE",
+      // No button: the page cannot disable an NFS cluster.
       `the virtual IP can serve only one NFS cluster, but there are several (${[...nfs.keys()].join(" and ")}); remove all except one with: microceph disable nfs --all --cluster-id ID`,
     );
   }

@@ -113,6 +113,7 @@ function hasVirtualIp(cluster: MemberContext, vip: string): boolean {
     : canonicalAddress(spec.vip) === canonicalAddress(vip.split("/")[0] ?? "");
   if (isSame) return true;
   throw new MicrocephError("USAGE", `the cluster already has the virtual IP ${spec.vip}`, {
+    // No button: the page offers an address only while the cluster has none.
     hint: `Omit --vip. To change the address for all services, run \`microceph enable ingress --vip ${vip}\`.`,
   });
 }

@@ -10,6 +10,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { sharesDirectory, subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
+import { checkOverview, mention, say, withCommand, worded } from "#health/text.ts";
 import { shortList } from "#ids/counted.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import type { NfsExport } from "./ganesha-config.ts";
@@ -135,7 +136,12 @@ export async function shareFilesIn(
     throw new MicrocephError(
       "NOT_READY",
       `no metadata server is serving ${fs}, so the cluster cannot check whether ${fs} holds files of shares`,
-      { hint: "Run the command again when `microceph fs list` shows an active metadata server." },
+      {
+        hint: worded(
+          say`run the command again when ${mention("listFileSystems")} shows an active metadata server`,
+          say`${checkOverview} for a problem, and then try again`,
+        ),
+      },
     );
   }
   // The manager has to mount the file system to list its shares, so it is asked only if a share has ever existed there.
@@ -156,7 +162,7 @@ function exposure({ fs, path }: ExportedDirectory, files: string): MicrocephErro
     "SHARE_EXPOSED",
     `an export of ${path} in the file system ${fs} would expose ${files}`,
     {
-      hint: "Export another directory with --path, or another file system. To offer a share by NFS, run `microceph share set NAME --nfs true --nfs-client ADDRESS`. Nothing was changed.",
+      hint: say`export another directory{ with --path|}, or another file system. To offer a share by NFS, change its settings${withCommand("open", { words: ["share", "set", "NAME", "--nfs", "true", "--nfs-client", "ADDRESS"] })}. Nothing was changed`,
       data: { fs, path },
     },
   );

@@ -24,6 +24,7 @@ export function followsAfter(request: Request, before: NfsSpec | null, virtualIp
   }
   if (virtualIp === null || !isBehindVirtualIp(virtualIp)) return true;
   throw new MicrocephError("USAGE", "--follow-vip cannot be used while the ingress forwards NFS", {
+    // No button: only the command has --follow-vip.
     hint: `First run \`microceph enable ingress --service rgw --service dashboard\`. Then repeat this command with --bind-port 2049.`,
   });
 }

@@ -3,6 +3,7 @@
 
 import { posix } from "node:path";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import type { ExportedDirectory } from "./share-overlap.ts";
 
@@ -16,7 +17,7 @@ export function refuseNestedExport(existing: readonly Pick<NfsExport, "pseudo">[
     "NAME_TAKEN",
     `the NFS export ${other.pseudo} already exists, and ${pseudo} cannot be exported too, because one path lies inside the other`,
     {
-      hint: "Choose another name, or first remove the existing export with `microceph nfs export remove`.",
+      hint: say`choose another name, or first remove the existing export${withCommand("open", { words: ["nfs", "export", "remove"] })}`,
       data: { pseudo_path: other.pseudo },
     },
   );

@@ -54,6 +54,7 @@ function foreignAddressError(
 ): MicrocephError {
   return new MicrocephError(
     "USAGE",
+    // No button: only the command has --bind-address.
     owner === undefined
       ? `${address} is not assigned to any interface of ${name}: use one of its addresses, or 0.0.0.0 for all`
       : `${address} is an address of ${owner.name}, not of ${name}; to run a gateway on that address, run: microceph enable nfs --cluster-id NAME --target ${owner.name} --bind-address ${address}`,

@@ -5,7 +5,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { listFileSystems } from "#features/storage/file-systems/file-systems.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { run, say, withCommand } from "#health/text.ts";
+import { run, say, toSee, withCommand } from "#health/text.ts";
 import { shortList } from "#ids/counted.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
@@ -181,6 +181,7 @@ export async function createExport(
   const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
   if (known === undefined) {
     throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, {
+      // No button: the page has no list of file systems.
       hint: "Run `microceph fs list` to see the file systems, or create one with `microceph fs create NAME`.",
       data: { name: fs },
     });
@@ -196,7 +197,7 @@ export async function createExport(
       "NAME_TAKEN",
       `the export ${pseudo} already exists, for directory ${same.path} of file system ${same.fs}`,
       {
-        hint: "Choose another path for clients to mount, or first remove the existing export with `microceph nfs export remove`.",
+        hint: say`choose another path for clients to mount, or first remove the existing export${withCommand("open", { words: ["nfs", "export", "remove"] })}`,
         data: { pseudo_path: pseudo },
       },
     );
@@ -217,7 +218,7 @@ export function removeExport(cluster: WritesDocument, pseudo: string): NfsExport
   const one = exportsOf(cluster.document.view().services).find((each) => each.pseudo === pseudo);
   if (one === undefined)
     throw new MicrocephError("NOT_FOUND", `there is no NFS export ${pseudo}`, {
-      hint: "Run `microceph nfs export list` to see the exports.",
+      hint: toSee("the exports", "listExports"),
     });
   removeStoredExport(cluster.document, pseudo);
   return rowOf(one);

@@ -43,6 +43,7 @@ export function ownPortsAfter(
       "USAGE",
       `all gateways of the NFS cluster ${id} must have the same minimum version, which is 4.${common.minVersion}`,
       {
+        // No button: the page cannot change the settings of NFS gateways.
         hint: `Omit --v4-min-version. To change the version for all of them, run \`microceph enable nfs --cluster-id ${id} --v4-min-version ${minVersion}\` on a member that has one of these gateways.`,
       },
     );

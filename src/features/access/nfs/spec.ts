@@ -52,6 +52,7 @@ export function refuseVirtualPort(port: number, virtualPorts: readonly number[],
   if (!virtualPorts.includes(port)) return;
   throw new MicrocephError(
     "USAGE",
+    // No button: the page cannot choose a port.
     `NFS gateways and ingress cannot both listen on port ${port}: move the gateways to another port (microceph enable nfs --cluster-id NAME --bind-port 12049${member === undefined ? "" : ` --target ${member}`})`,
   );
 }

@@ -18,7 +18,7 @@ import type { Authority } from "#features/cluster/certificates/state.ts";
 import { allHostsOf, memberHostNames, sharedHostsOf } from "#features/cluster/host-names/hosts.ts";
 import { lanNameOf } from "#features/cluster/host-names/spec.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { run, say } from "#health/text.ts";
+import { mayRun, run, say } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { majorityTime } from "#node/member/voting/voter-clocks.ts";
@@ -74,7 +74,7 @@ export async function newClusterCertificate(
     "USAGE",
     `the cluster's certificate authority does not cover ${hosts.join(", ")}`,
     {
-      hint: "Run `microceph certificate authority --replace` first.",
+      hint: say`${mayRun("replaceAuthority")} first`,
     },
   );
 }

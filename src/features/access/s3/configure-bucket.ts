@@ -1,5 +1,6 @@
 import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import { type BucketStats, bucketDetails } from "./bucket-stats.ts";
 import type { BucketChange, S3BucketDetails } from "./contract.ts";
 import { existingBucket } from "./find-bucket.ts";
@@ -59,7 +60,7 @@ async function setVersioning(
   throw new MicrocephError(
     "SERVICE_REFUSED",
     `no gateway could change the versioning of the bucket ${name} (${refusals.join("; ")})`,
-    { hint: "Check the gateways with `microceph explain rgw`, then try again." },
+    { hint: say`check the gateways${withCommand("explain", { subject: "rgw" })}, then try again` },
   );
 }
 

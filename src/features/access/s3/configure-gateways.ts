@@ -5,6 +5,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { readCertificate, storeCertificatePair } from "#features/cluster/certificates/gateway-store.ts";
 import { createStorage } from "#features/storage/pools/new-storage.ts";
 import { hasStorageOptions } from "#features/storage/pools/storage-values.ts";
+import { checkOverview, say } from "#health/text.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { NodeContext } from "#node/node-context.ts";
@@ -100,6 +101,7 @@ async function refuseForbiddenPorts(cluster: MemberContext, planned: GatewaySpec
     throw new MicrocephError(
       "USAGE",
       `the S3 gateway cannot listen on port ${one}, because it runs without root's privileges`,
+      // No button: the page cannot choose a port.
       { hint: `Run \`microceph enable rgw\` with ${option} ${8000 + one}. Nothing was changed.` },
     );
   }
@@ -133,12 +135,13 @@ export async function setCertificate(
   const specWith = (given: Given): GatewaySpec => {
     if (specOf(cluster, s3Kind) === null)
       throw new MicrocephError("NOT_FOUND", "the rgw service is not enabled", {
+        // No button: only a command sets a certificate.
         hint: "Enable it first with `microceph enable rgw`, which also accepts a certificate.",
       });
     const host = node === undefined ? undefined : resolveNode(node, namedMembers(cluster));
     if (host !== undefined && !hostsOf(cluster, s3Kind).includes(host.id)) {
       throw new MicrocephError("NOT_FOUND", `${host.name} has no S3 gateway`, {
-        hint: "Run `microceph status` to see the services of each member.",
+        hint: say`${checkOverview} to see the services of each member`,
       });
     }
     return specWithCertificate(daemon, host?.id, given);

@@ -1,4 +1,5 @@
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { CreatedBucket, S3Bucket } from "./contract.ts";
 import type { S3Users } from "./s3-users.ts";
 import { keyOf, signedPut } from "./signed-put.ts";
@@ -30,7 +31,7 @@ export async function createBucket(
   throw new MicrocephError(
     "SERVICE_REFUSED",
     `no gateway could create the bucket ${name} (${refusals.join("; ")})`,
-    { hint: "Check the gateways with `microceph explain rgw`, then try again." },
+    { hint: say`check the gateways${withCommand("explain", { subject: "rgw" })}, then try again` },
   );
 }
 

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { say, toSee } from "#health/text.ts";
 import { type BucketStats, bucketStats } from "./bucket-stats.ts";
 import { adminTimeoutMs, type RadosgwAdmin } from "./radosgw-admin.ts";
 
@@ -21,6 +22,6 @@ export async function existingBucket(run: RadosgwAdmin, name: string): Promise<B
   const stats = await findBucket(run, name);
   if (stats !== undefined) return stats;
   throw new MicrocephError("NOT_FOUND", `there is no bucket ${name}`, {
-    hint: "Run `microceph s3 bucket list` to see the buckets. If the owner belongs to a tenant, write the bucket as TENANT/NAME.",
+    hint: say`${toSee("the buckets", "open", { words: ["s3", "bucket", "list"] })}{. If the owner belongs to a tenant, write the bucket as TENANT/NAME|}`,
   });
 }

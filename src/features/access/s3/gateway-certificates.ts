@@ -31,6 +31,7 @@ export function recipients(
   if (named.length > 0 || renewed.length > 0) return named;
   throw new MicrocephError(
     "USAGE",
+    // No button: only a command sets a certificate.
     "the gateways have different certificates, and it is unclear which one to replace, because each lists a host name that the new certificate lacks; choose a gateway with `microceph certificate set rgw --target NODE`",
   );
 }

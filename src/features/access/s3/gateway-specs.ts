@@ -97,6 +97,7 @@ export function specAfterEnabling(
       "USAGE",
       `the cluster's settings cannot turn HTTPS on, because it is turned off for each gateway (${names.join(", ")})`,
       {
+        // No button: the page cannot change the settings of one gateway.
         hint: `Run \`microceph enable rgw --https --target ${names.join(" --target ")}\`, or change the placement policy.`,
       },
     );

@@ -108,6 +108,7 @@ function checkUnchanged(snapshot: PlacementSnapshot, request: StorageFields): vo
       "USAGE",
       `the S3 pools already exist, and their data is not on the ${request.class} disks`,
       {
+        // No button: only the command has --class.
         hint: `Run the command without --class. To move the data, run \`microceph pool set-class ${dataPool} --class ${request.class}\`.`,
       },
     );

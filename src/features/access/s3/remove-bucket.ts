@@ -1,8 +1,8 @@
 import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { run, say, worded } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
-import { shellWord } from "#ids/shell-word.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
 import { contentsText, finishedObjects } from "./bucket-contents.ts";
@@ -88,12 +88,15 @@ function notEmpty(
       ? "delete markers, which versioning leaves in place of deleted objects"
       : `${contentsText(bucket)}${versions}`;
   const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
-  const abort = `To delete the unfinished uploads, run: microceph s3 bucket abort-uploads ${shellWord(name)} --yes-i-really-mean-it`;
+  const abort = say`to delete the unfinished uploads, ${run("abortUploads", { name })}`;
   const hasUploads = (uploads?.count ?? bucket.unfinished_uploads ?? 0) > 0;
   if (hasUploads && !hasObjects) return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint: abort });
   const hint = isLocked
-    ? `The bucket uses object lock, so --delete-objects cannot be used. ${lockRemedy}${hasUploads ? ` ${abort}` : ""}`
-    : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --delete-objects --yes-i-really-mean-it`;
+    ? say`the bucket uses object lock, so {--delete-objects cannot be used|its objects cannot be deleted with it}. ${lockRemedy}${hasUploads ? say` ${abort}` : ""}`
+    : worded(
+        say`to delete the bucket with everything in it, ${run("open", { words: ["s3", "bucket", "remove", name, "--delete-objects", "--yes-i-really-mean-it"] })}`,
+        say`empty the bucket first, or choose to delete its objects too`,
+      );
   return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint });
 }
 

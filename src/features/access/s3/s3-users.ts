@@ -2,8 +2,8 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { authorityIn } from "#features/cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "#features/cluster/certificates/gateway-store.ts";
+import { say, toSee, withCommand } from "#health/text.ts";
 import { hostPort } from "#ids/host-port.ts";
-import { shellWord } from "#ids/shell-word.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
@@ -103,7 +103,7 @@ export class S3Users {
     const { keys } = await this.get(name);
     if (!keys.some(({ access_key }) => access_key === accessKey)) {
       throw new MicrocephError("NOT_FOUND", `the S3 user ${name} has no key ${accessKey}`, {
-        hint: "Run `microceph s3 user key NAME` to see the user's keys.",
+        hint: toSee("the user's keys", "open", { words: ["s3", "user", "key", name] }),
       });
     }
     if (keys.length === 1) {
@@ -111,7 +111,7 @@ export class S3Users {
         "USAGE",
         `${accessKey} is the only key of ${name}, and the cluster needs a key to back up and configure that user's buckets`,
         {
-          hint: `Create another key with \`microceph s3 user key ${shellWord(name)} --new\`, and then remove this key.`,
+          hint: say`create another key${withCommand("open", { words: ["s3", "user", "key", name, "--new"] })}, and then remove this key`,
         },
       );
     }
@@ -249,7 +249,7 @@ function refusal(error: unknown, user: string): MicrocephError | null {
   const message = error.message;
   if (/no user info saved|user does not exist/.test(message))
     return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
-      hint: "Run `microceph s3 user list` to see the users.",
+      hint: toSee("the users", "open", { words: ["s3", "user", "list"] }),
     });
   if (/user: .+ exists/s.test(message))
     return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);

@@ -3,6 +3,7 @@ import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { checkVirtualIp, provideVirtualIp } from "#features/access/ingress/first-gateway.ts";
 import { createFirstStorage } from "#features/storage/pools/first-disks.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -49,7 +50,7 @@ async function requireDisks(cluster: MemberContext): Promise<void> {
   await cluster.cephView.renewed(viewTimeoutMs);
   if (!lacksDisks(cluster)) return;
   throw new MicrocephError("OSD_NEEDED", "the cluster has too few disks to store all copies of a bucket", {
-    hint: "Add more disks with `microceph disk add`, then create the bucket again.",
+    hint: say`add more disks${withCommand("addDisk", {})}, then create the bucket again`,
   });
 }
 

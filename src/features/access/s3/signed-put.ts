@@ -3,7 +3,7 @@ import https from "node:https";
 import { text } from "node:stream/consumers";
 import { AwsV4Signer } from "aws4fetch";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { S3User } from "./contract.ts";
 
 type S3Key = S3User["keys"][number];
@@ -14,7 +14,7 @@ const gatewayTimeoutMs = 30_000;
 export function keyOf(name: string, { keys: [key] }: Pick<S3User, "keys">): S3Key {
   if (key !== undefined) return key;
   throw new MicrocephError("NOT_FOUND", `the S3 user ${name} has no key`, {
-    hint: `Create a key with \`microceph s3 user key ${shellWord(name)} --new\`, then try again.`,
+    hint: say`create a key${withCommand("open", { words: ["s3", "user", "key", name, "--new"] })}, then try again`,
   });
 }
 

@@ -54,6 +54,7 @@ import {
   subvolumeSnapshots,
 } from "#features/storage/share-volumes/subvolumes.ts";
 import { refuseSnapshotsInUse } from "#features/storage/snapshots/share-guard.ts";
+import { mayRun, mention, say, toSee, withCommand, worded } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { Call } from "#node/call.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
@@ -120,7 +121,7 @@ export async function withOwnId(settings: ShareSettings, call: Request): Promise
 
 function noSuchShare(name: string): MicrocephError {
   return new MicrocephError("NOT_FOUND", `there is no share ${name}`, {
-    hint: "Run `microceph share list` to see the shares.",
+    hint: toSee("the shares", "open", { words: ["share", "list"] }),
     data: { name },
   });
 }
@@ -132,7 +133,7 @@ export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings
   const wanted = withId(settings, idOfShare(existing));
   if (isDeepStrictEqual(afterBinGrace(shareSettings.parse(existing)), afterBinGrace(wanted))) return;
   throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
-    hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
+    hint: say`change it${withCommand("open", { words: ["share", "set", existing.name] })}, or choose another name`,
     data: { name: existing.name },
     field: "name",
   });
@@ -145,7 +146,7 @@ function refuseTooManyShares(services: DesiredServices): void {
     "USAGE",
     `a cluster can have at most ${maxShares} shares, including home folders`,
     {
-      hint: "Remove a share with `microceph share remove NAME`.",
+      hint: say`remove a share${withCommand("open", { words: ["share", "remove", "NAME"] })}`,
     },
   );
 }
@@ -225,6 +226,7 @@ export async function checkFailover(
     "REPLICATION_CONFLICT",
     `the share ${name} is mirrored from ${site}. Creating it at this site is a failover, which pauses that mirroring, so later changes at ${site} no longer arrive`,
     {
+      // No button: the page cannot confirm a failover.
       hint: `To fail over, run \`microceph share create ${shellWord(name)} --fs ${fs} --yes-i-really-mean-it\`. The share's settings are not mirrored, so add --user or --read-only for each user who needs access to its files. Nothing was changed.`,
       data: { share: name, remote: site },
     },
@@ -256,7 +258,7 @@ export async function refuseExposingRetainedFiles(
     "SHARE_EXPOSED",
     `the files of ${kept.usedBytes === null ? "another site's" : "an earlier"} share named ${name} still exist, and the new share would open them to every ${who}`,
     {
-      hint: `Create the share with ${restriction}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, run \`microceph share set ${shellWord(name)} ${opening}\`. Nothing was changed.`,
+      hint: say`${worded(say`create the share with ${restriction}`, say`name the ${who}s of the share`)}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, ${worded(mayRun("offerShare", { name, options: opening }), say`change the share's settings`)}. Nothing was changed`,
       data: { share: name, exposed_to: who },
     },
   );
@@ -299,7 +301,7 @@ function refuseAccessByGroup(
   const group = account?.groups?.find((name) => listed.includes(`@${name}`));
   if (group === undefined || settings.deniedUsers?.includes(user)) return;
   throw new MicrocephError("USAGE", `${user} would still have access as a member of the group ${group}`, {
-    hint: `To shut the user out of this share, run \`microceph share set ${shellWord(settings.name)} --deny ${user}\`. Or remove the user from that group with \`microceph user set ${user} --remove-group ${group}\`.`,
+    hint: say`to shut the user out of this share, ${worded(mayRun("open", { words: ["share", "set", settings.name, "--deny", user] }), say`deny the user access`)}. Or remove the user from that group${withCommand("open", { words: ["user", "set", user, "--remove-group", group] })}`,
   });
 }
 
@@ -371,7 +373,7 @@ function refuseUnseenRename({ name }: ShareRef, recorded: string | undefined): v
     "SHARE_CHANGED",
     `the files of the share ${name} were not deleted, because another command has renamed that share to ${recorded}`,
     {
-      hint: `Check the share's name with \`microceph share list\`. If it remains ${name}, confirm that with \`microceph share rename ${shellWord(name)} ${shellWord(name)}\`, and run this command again.`,
+      hint: say`check the share's name${withCommand("open", { words: ["share", "list"] })}. If it remains ${name}, confirm that ${worded(say`with ${mention("open", { words: ["share", "rename", name, name] })}`, say`by renaming the share to another name and back`)}, and {run this command|try} again`,
       data: { name },
     },
   );

@@ -6,7 +6,7 @@ import { isAboveShares, overlapsShare } from "#features/access/nfs/share-overlap
 import { exportsOf } from "#features/access/nfs/stored-exports.ts";
 import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { say, withCommand } from "#health/text.ts";
 
 /** SMB clients cache files and lock them in Samba. An NFS client sees neither, so its writes could corrupt a file. */
 function isSecondWriter(one: NfsExport, share: ShareSettings): boolean {
@@ -31,7 +31,7 @@ export function refuseConflictingExports(services: DesiredServices, share: Share
     }
     if (share.nfs && one.pseudo === pseudoPathOf(share) && !isOwn) {
       throw new MicrocephError("NAME_TAKEN", `the NFS export ${one.pseudo} already exists`, {
-        hint: "Choose another name for the share, or remove the export with `microceph nfs export remove`.",
+        hint: say`choose another name for the share, or remove the export${withCommand("removeExport", { name: one.pseudo })}`,
         data: { pseudo_path: one.pseudo },
       });
     }
@@ -47,7 +47,7 @@ export function refuseExposure(services: DesiredServices, share: ShareSettings):
     "SHARE_EXPOSED",
     `NFS clients could read the files of the share ${share.name} through the existing export ${covering.pseudo}, which exports ${covering.path} of the file system ${covering.fs}`,
     {
-      hint: `Remove the export with \`microceph nfs export remove ${shellWord(covering.pseudo)}\`, or put the share into another file system. Nothing was changed.`,
+      hint: say`remove the export${withCommand("removeExport", { name: covering.pseudo })}{, or put the share into another file system|}. Nothing was changed`,
       data: { share: share.name, pseudo_path: covering.pseudo },
     },
   );
@@ -58,7 +58,7 @@ export function refuseShareExport(services: DesiredServices, pseudo: string): vo
   const share = sharesOf(services).find((one) => one.nfs && pseudoPathOf(one) === pseudo);
   if (share === undefined) return;
   throw new MicrocephError("USED_BY_SHARE", `the export ${pseudo} belongs to the share ${share.name}`, {
-    hint: `Change it with \`microceph share set ${shellWord(share.name)}\`.`,
+    hint: say`change {it|the share's settings}${withCommand("open", { words: ["share", "set", share.name] })}`,
     data: { shares: [share.name] },
   });
 }
@@ -71,7 +71,7 @@ export function refuseSharedFileSystem(services: DesiredServices, fs: string): v
     "USED_BY_SHARE",
     `the file system ${fs} holds these shares: ${shares.join(", ")}`,
     {
-      hint: "Remove each share first with `microceph share remove NAME`.",
+      hint: say`remove each share first${withCommand("open", { words: ["share", "remove", "NAME"] })}`,
       data: { shares },
     },
   );

@@ -58,6 +58,7 @@ import {
   storeNameInPolicy,
 } from "#features/storage/snapshots/scheduling/policies.ts";
 import { shareTarget } from "#features/storage/snapshots/share-targets.ts";
+import { say, toSee } from "#health/text.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import { pathsOf } from "#node/runtime-of.ts";
@@ -176,7 +177,7 @@ function refuseRenamed(settings: ShareSettings, cluster: CephWork["cluster"]): v
     "NAME_TAKEN",
     `the share ${name} was not created, because a share was renamed to ${other.name} meanwhile`,
     {
-      hint: "Run `microceph share list` to see the shares, and then run the command again if you still need the share.",
+      hint: say`${toSee("the shares", "open", { words: ["share", "list"] })}, and then {run the command|try} again if you still need the share`,
       data: { name },
     },
   );

@@ -23,8 +23,7 @@ import {
 } from "#features/storage/share-volumes/stored-shares.ts";
 import { changeTimeoutMs, recordName } from "#features/storage/share-volumes/subvolumes.ts";
 import { defineCondition } from "#health/condition.ts";
-import { run, say } from "#health/text.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { run, say, withCommand } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
@@ -78,7 +77,7 @@ function refuseTakenName({ document }: ReadsDocument, share: Share, name: string
   refuseNestedExport(others, pseudo);
   if (!others.some((one) => one.pseudo === pseudo)) return;
   throw new MicrocephError("NAME_TAKEN", `the NFS export ${pseudo} already exists`, {
-    hint: "Choose another name for the share, or remove the export with `microceph nfs export remove`.",
+    hint: say`choose another name for the share, or remove the export${withCommand("removeExport", { name: pseudo })}`,
     data: { pseudo_path: pseudo },
   });
 }
@@ -86,12 +85,11 @@ function refuseTakenName({ document }: ReadsDocument, share: Share, name: string
 /** A command that is meant for the kept files, such as their deletion, would otherwise reach the renamed share. */
 async function refuseNameOfKeptFiles(share: Share, name: string, call: Request): Promise<void> {
   if (isSameName(share.name, name) || !(await allKeptFiles(call)).some((one) => hasName(one, name))) return;
-  const word = shellWord(name);
   throw new MicrocephError(
     "NAME_TAKEN",
     `the files of a removed or mirrored share named ${name} still exist`,
     {
-      hint: `Choose another name. To free this name, create the share ${word} again and rename it, or delete its files with \`microceph share remove ${word} --delete-files\`. Nothing was changed.`,
+      hint: say`choose another name. To free this name, create the share ${name} again and rename it, or delete {its files|it with its files}${withCommand("open", { words: ["share", "remove", name, "--delete-files"] })}. Nothing was changed`,
       data: { name },
     },
   );

@@ -3,7 +3,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { repairFiles } from "#features/storage/share-volumes/repair.ts";
 import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { mayRun, say, worded } from "#health/text.ts";
 import { defineJob } from "#node/define-job.ts";
 import { shareOfJob } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
@@ -15,7 +15,7 @@ export function checkRepair(share: Share, hasConsent: boolean): void {
       "USAGE",
       `the share ${share.name} has no single owner, because its NFS clients store files under their own user IDs`,
       {
-        hint: `To give all files one owner, run \`microceph share set ${shellWord(share.name)} --squash all\`.`,
+        hint: say`to give all files one owner, ${worded(mayRun("open", { words: ["share", "set", share.name, "--squash", "all"] }), say`change the share's settings for NFS`)}`,
       },
     );
   }

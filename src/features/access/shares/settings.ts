@@ -16,6 +16,7 @@ import {
   writerOf,
 } from "#features/storage/share-volumes/rights.ts";
 import type { ClientLists, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { say, withCommand } from "#health/text.ts";
 import { requestRule } from "#state/document/grace-period.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 
@@ -203,7 +204,9 @@ function checked<Settings extends ShareSettings>(
 ): Settings {
   const { smb, nfs, timeMachine } = settings;
   if (!smb && !nfs)
-    throw usage("a share needs SMB or NFS; to stop offering the share, run `microceph share remove NAME`");
+    throw new MicrocephError("USAGE", "a share needs SMB or NFS", {
+      hint: say`to stop offering the share, remove it${withCommand("open", { words: ["share", "remove", "NAME"] })}`,
+    });
   if (timeMachine && !(smb && writerOf(settings) === "smb"))
     throw usage("--time-machine requires a share that can be written through SMB, and not through NFS");
   if (timeMachine && settings.recycleSeconds !== undefined)

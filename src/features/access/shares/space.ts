@@ -4,7 +4,7 @@ import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { say, toSee, worded } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { type ShareUsage, shareUsage } from "./contract.ts";
@@ -46,7 +46,10 @@ export async function readUsage(share: Share, path: string, call: Call): Promise
     launcher: ["--pdeathsig", "TERM"],
     refusalError: () =>
       new MicrocephError("NOT_FOUND", `the share ${name} has no folder ${JSON.stringify(path)}`, {
-        hint: `Run \`microceph share usage ${shellWord(name)}\` to see its folders. Upper and lower case must match.`,
+        hint: worded(
+          say`${toSee("its folders", "showShareUsage", { name })}. Upper and lower case must match`,
+          say`the folder may have been renamed or deleted`,
+        ),
       }),
   };
   const [found, snapshotBytes] = await Promise.all([

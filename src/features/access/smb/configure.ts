@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { PlacementRequest } from "#api/contract/services.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say } from "#health/text.ts";
 import { askMembers } from "#node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
@@ -68,11 +69,11 @@ export async function refuseReadOnlyGateway(
   const { answered } = await askMembers(candidates, ask, signal);
   const nodes = answered.flatMap(({ member, answer }) => (answer ? member.name : [])).sort();
   if (nodes.length === 0) return;
-  const restart = specOf(cluster, smbKind) === null ? "" : ", run `microceph restart smb` there";
+  const restart = specOf(cluster, smbKind) === null ? "" : say`, ${mayRun("restartSmb")} there`;
   throw new MicrocephError(
     "MISSING_PROGRAM",
     `the Samba on ${nodes.join(", ")} gets no new share, because it could empty a file that a client overwrites`,
-    { hint: `On ${nodes.join(", ")}, ${sambaUpdateAdvice}${restart}, and try again.`, data: { nodes } },
+    { hint: say`on ${nodes.join(", ")}, ${sambaUpdateAdvice}${restart}, and try again.`, data: { nodes } },
   );
 }
 

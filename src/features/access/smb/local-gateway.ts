@@ -14,6 +14,7 @@ import { DeploymentRecord } from "#control/services/deployment-record.ts";
 import { assertPortFreeOn } from "#control/services/free-port-of.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { say, withCommand } from "#health/text.ts";
 import { hasPackage } from "#node/services/service-packages.ts";
 import { StableCause, withoutNumbers } from "#process/stable-cause.ts";
 import { pollUntil, waitUntil } from "#process/wait-until.ts";
@@ -274,7 +275,8 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       if (withoutBin.length > 0) {
         throw new MicrocephError(
           "MISSING_PROGRAM",
-          `the running Samba is too old for the recycle bin of ${withoutBin.join(", ")}; run \`microceph cluster upgrade check\``,
+          `the running Samba is too old for the recycle bin of ${withoutBin.join(", ")}`,
+          { hint: say`check for an upgrade${withCommand("checkUpgrade")}` },
         );
       }
     });

@@ -15,6 +15,7 @@ import { UnitDirectory } from "#ceph/runner/unit-directory.ts";
 import type { Package } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type Account, account } from "#features/access/users/accounts.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { Handle } from "#ids/ids.ts";
 import { hasPackage, missingPackages } from "#node/services/service-packages.ts";
 import { endOf } from "#process/end-of-file.ts";
@@ -116,7 +117,8 @@ export function checkSamba(node: Located): void {
   if (isSnap() && !hasPackage({ name: "libuid-wrapper", files: inLibraries("libuid_wrapper.so") })) {
     throw new MicrocephError(
       "MISSING_PROGRAM",
-      `${node.handle} still uses the programs of an earlier snap, which cannot run the SMB gateway. Run: microceph cluster upgrade check`,
+      `${node.handle} still uses the programs of an earlier snap, which cannot run the SMB gateway`,
+      { hint: say`check for an upgrade${withCommand("checkUpgrade")}` },
     );
   }
   checkSocketLengths([join(files(node).work, "private/msg.sock/4194304")]);

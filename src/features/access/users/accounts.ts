@@ -4,6 +4,7 @@ import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { shareName } from "#features/storage/share-volumes/names.ts";
 import { groupName, userName } from "#features/storage/share-volumes/user-names.ts";
+import { say, withCommand } from "#health/text.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 
 /** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
@@ -115,6 +116,6 @@ export function uidFor(name: string, accounts: readonly Account[]): number {
     if (!taken.has(uid)) return uid;
   }
   throw new MicrocephError("USAGE", `a cluster can have at most ${userIds.count} users`, {
-    hint: "Remove a user with `microceph user remove NAME`.",
+    hint: say`remove a user${withCommand("open", { words: ["user", "remove", "NAME"] })}`,
   });
 }

@@ -1,7 +1,9 @@
 // Neither the document nor the monitors' key store can compare and write in one step. The leader therefore performs all
 // steps that add a user, one at a time for each name (docs/design/shares.md#adding-a-user).
+
 import { Exclusive } from "#ceph/disks/exclusive.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { say, toSee } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import { catchUpWithLeader } from "#node/member/ask-leader.ts";
 import { formatOf } from "#node/member/formats/member-format.ts";
@@ -40,7 +42,10 @@ export async function createUser(step: CreationStep, deps: Deps): Promise<void> 
     new MicrocephError(
       "DEADLINE_EXCEEDED",
       `the cluster's leader has not confirmed in time whether it added the user ${name}`,
-      { hint: "Run `microceph user list`. If the user is missing, repeat the command.", cause },
+      {
+        hint: say`${toSee("the users", "open", { words: ["user", "list"] })}. If the user is missing, {repeat the command|try again}`,
+        cause,
+      },
     );
   await askMember(cluster, leader, request, { deadlineMs: requestTimeoutMs, signal }).catch(
     (error: unknown) => {

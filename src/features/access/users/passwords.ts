@@ -1,8 +1,10 @@
 // The monitors cannot compare and write in one step, so a user's own change never writes the owner's key. It has a key of
 // its own, whose value counts only until the owner sets a password again (docs/design/shares.md#changes-of-a-password).
+
 import { hash } from "node:crypto";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Text } from "#health/text.ts";
 import { type Account, ownPasswordKey, passwordKey, passwordsPrefix } from "./accounts.ts";
 
 type KeyStore = Pick<CephCommands, "secrets">;
@@ -66,7 +68,7 @@ export function storeOwnPassword(
 }
 
 /** Awaits the write of a new password. Only Ceph's refusal proves that it was not stored. Throws PASSWORD_UNCONFIRMED. */
-export async function confirmWrite(write: Promise<void>, name: string, hint: string): Promise<void> {
+export async function confirmWrite(write: Promise<void>, name: string, hint: string | Text): Promise<void> {
   try {
     await write;
   } catch (cause) {

@@ -1,5 +1,6 @@
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import { accountsOf, passwordKey, pendingPasswordKey, uidFor } from "./accounts.ts";
 import { ntHash } from "./nt-hash.ts";
 import {
@@ -39,7 +40,7 @@ export async function prepareUser(
       "NAME_TAKEN",
       `another request is adding the user ${name} with a different password`,
       {
-        hint: `Wait until that request has ended. If it was abandoned, run \`microceph user add ${name}\`.`,
+        hint: say`wait until that request has ended. If it was abandoned, add the user again${withCommand("open", { words: ["user", "add", name] })}`,
         data: { name },
       },
     );

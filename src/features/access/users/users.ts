@@ -9,7 +9,7 @@ import {
   sharesOf,
   sharesWithout,
 } from "#features/storage/share-volumes/stored-shares.ts";
-import { mayRun, say } from "#health/text.ts";
+import { inTerminal, mayRun, mention, overview, say, toSee, withCommand, worded } from "#health/text.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import {
   type Account,
@@ -103,7 +103,7 @@ export function requireGroup(cluster: ReadsDocument, group: string): void {
   const hasMembers = accountsIn(cluster).some(({ groups }) => groups?.includes(group));
   if (hasMembers || sharesWithout(`@${group}`, cluster.document.view().services).length > 0) return;
   throw new MicrocephError("NOT_FOUND", `there is no group ${group}`, {
-    hint: `Run \`microceph user list\` to see the groups. To create this one, give it a member with \`microceph user set NAME --group ${group}\`.`,
+    hint: say`${toSee("the groups", "open", { words: ["user", "list"] })}. To create this one, give it a member${withCommand("open", { words: ["user", "set", "NAME", "--group", group] })}`,
     data: { name: group },
   });
 }
@@ -175,7 +175,7 @@ export async function setPassword(
 ): Promise<UserRow> {
   const call = { deadlineMs: callTimeoutMs, signal };
   accountNamed(cluster, name);
-  const hint = `Repeat \`microceph user set-password ${name}\` until it succeeds. \`microceph status\` shows why Ceph does not answer.`;
+  const hint = say`repeat ${worded(mention("setPassword", { name }), say`the change`)} until it succeeds. ${overview} shows why {Ceph|the cluster} does not answer`;
   await confirmWrite(ceph.setSecret(passwordKey(name), ntHash(password), call), name, hint);
   // The user may have been removed meanwhile, and must not return.
   if (!hasAccount(cluster, name)) await ceph.removeSecret(passwordKey(name), call);
@@ -224,7 +224,7 @@ export function accountNamed(cluster: ReadsDocument, name: string): Account {
   const found = findAccount(cluster, name);
   if (found !== undefined) return found;
   throw new MicrocephError("NOT_FOUND", `there is no user ${name}`, {
-    hint: `Run \`microceph user list\` to see the users, or \`microceph user add ${name}\` to add this one.`,
+    hint: say`${toSee("the users", "open", { words: ["user", "list"] })}${inTerminal(say`, or ${mention("open", { words: ["user", "add", name] })} to add this one`)}`,
     data: { name },
   });
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { type MaybeUnchanged, notStarted, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { mayRun, say } from "#health/text.ts";
+import { inTerminal, mayRun, mention, say, toSee, withCommand } from "#health/text.ts";
 import { nextVersion } from "#state/secret-store/merging.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
 import type { AccountRow, ChangedAccount } from "./contract.ts";
@@ -38,6 +38,7 @@ export async function refuseUnknownAccounts(
     `cannot tell whether ${name} is the first account, which would be an administrator, because ${silent.join(", ")} did not answer`,
     {
       data: notStarted,
+      // No button: the page always names the role.
       hint: `Choose the role: run \`microceph account add ${name} --role viewer\`, or use --role administrator. Nothing was changed.`,
     },
   );
@@ -63,7 +64,7 @@ export async function addAccount(
   }
   if (accounts.length >= maxAccounts) {
     throw new MicrocephError("USAGE", `a cluster can have at most ${maxAccounts} accounts`, {
-      hint: "Remove an account with `microceph account remove NAME`.",
+      hint: say`remove an account${withCommand("open", { words: ["account", "remove", "NAME"] })}`,
     });
   }
   const account = newAccount(name, role ?? (accounts.length === 0 ? "administrator" : "viewer"), hash, now());
@@ -108,7 +109,7 @@ async function accountNamed(name: string, replica: AdminDeps["replica"]): Promis
   const found = (await replica.current()).accounts.find((one) => one.name === name);
   if (found !== undefined) return found;
   throw new MicrocephError("NOT_FOUND", `there is no account ${name}`, {
-    hint: `Run \`microceph account list\` to see the accounts, or \`microceph account add ${name}\` to add this one.`,
+    hint: say`${toSee("the accounts", "open", { words: ["account", "list"] })}${inTerminal(say`, or ${mention("open", { words: ["account", "add", name] })} to add this one`)}`,
   });
 }
 

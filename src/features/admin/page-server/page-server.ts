@@ -118,6 +118,7 @@ export async function servePage(
   await app.ready();
   await new Promise<void>((resolve, reject) => {
     app.server.on("error", (cause: NodeJS.ErrnoException) => {
+      // No button: the page is not being served.
       const message = `another program is listening on port ${port}: choose a different port with \`microceph ui --port PORT\``;
       reject(
         cause.code === "EADDRINUSE"

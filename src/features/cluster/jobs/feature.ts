@@ -1,6 +1,7 @@
 import { jobEndpoints } from "#api/contract/jobs.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { revokePermits } from "#features/cluster/permits/release-unused.ts";
+import { toSee } from "#health/text.ts";
 import { publicJob } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
 import type { JobRecord } from "#node/jobs.ts";
@@ -49,7 +50,7 @@ export const feature: Feature<typeof jobEndpoints> = {
 function found(job: JobRecord | undefined, id: string): JobRecord {
   if (job === undefined)
     throw new MicrocephError("NOT_FOUND", `there is no job ${id}`, {
-      hint: "Run `microceph jobs list --target all` to see the jobs of all members.",
+      hint: toSee("the jobs of all members", "open", { words: ["jobs", "list", "--target", "all"] }),
     });
   return job;
 }

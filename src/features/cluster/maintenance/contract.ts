@@ -21,6 +21,7 @@ export const maintenanceParams = z.strictObject({ node: nodeReference });
 const maintenanceStep = z.object({
   name: z.string(),
   error: z.string().describe("why the step failed; empty if the step succeeded or was not run"),
+  hint: z.string().optional().describe("what to do about the error"),
   advice: plainAdvice.optional().describe("why the step was refused and what to do, in the web page's words"),
 });
 export type MaintenanceStep = Shape<typeof maintenanceStep>;

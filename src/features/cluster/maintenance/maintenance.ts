@@ -4,9 +4,10 @@ import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError, messageOf, type OwnAdvice } from "#errors/microceph-error.ts";
 import { openPermits } from "#features/cluster/permits/entries.ts";
 import { checkStop } from "#features/cluster/permits/facts.ts";
-import { type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
+import { adviceOf, type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
 import { Permit } from "#features/cluster/permits/permit.ts";
 import { restartDelays } from "#features/cluster/services/restart-delays.ts";
+import { pageAdvice } from "#health/report.ts";
 import { begunMemory, defineJob, type MemberWork } from "#node/define-job.ts";
 import type { Handler } from "#node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
@@ -24,7 +25,7 @@ import {
 } from "./contract.ts";
 import { handOverCephDaemons, handOverGateways } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
-import { adviceFor } from "./obstacle-advice.ts";
+import { adviceFor, uncheckedAdvice } from "./obstacle-advice.ts";
 import { maintenanceWarnings } from "./outage-warnings.ts";
 import { markMaintained, storeMaintenance } from "./planned-outage.ts";
 
@@ -90,7 +91,7 @@ export const maintenanceJob = defineJob({
     for (const [index, { name, check, isOptional = check, run }] of steps.entries()) {
       tools.report(Math.floor((100 * index) / steps.length), request.dry_run ? `dry run: ${name}` : name);
       let error = "";
-      let advice: OwnAdvice["advice"];
+      let advice: OwnAdvice = {};
       // Checks change nothing: a dry run is refused as the command would be.
       if (check || !request.dry_run) {
         try {
@@ -98,10 +99,12 @@ export const maintenanceJob = defineJob({
         } catch (failure) {
           if (tools.signal.aborted) throw failure;
           error = messageOf(failure);
-          if (isMicrocephError(failure)) advice = failure.ownAdvice.advice;
+          if (isMicrocephError(failure)) advice = failure.ownAdvice;
+          if (check && !isMicrocephError(failure, "STOP_REFUSED"))
+            advice = { ...advice, advice: pageAdvice(uncheckedAdvice(member.name)) };
         }
       }
-      outcomes.push({ name, error, ...(advice && { advice }) });
+      outcomes.push({ name, error, ...advice });
       refused ||= error !== "" && !(isOptional && request.force);
       if (refused && !request.dry_run) break;
     }
@@ -144,9 +147,9 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
   function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"], note = ""): void {
     const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
     if (found.length === 0) return;
-    const maintained = namedMembers(cluster).filter((one) => isMaintained(cluster, one.handle));
     throw new MicrocephError("STOP_REFUSED", textOf(found) + note, {
-      hint: adviceFor(name, found, maintained),
+      hint: adviceOf(found),
+      advice: pageAdvice(adviceFor(name, found)),
     });
   }
 
@@ -262,7 +265,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     if (failedStarts.size === 0) return;
     throw new MicrocephError(
       "CEPH_DAEMON_DOWN",
-      `the maintenance of ${name} has ended, but ${[...failedStarts.values()].join("; ")}. \`microceph status\` shows what to do`,
+      `the maintenance of ${name} has ended, but ${[...failedStarts.values()].join("; ")}. The cluster's status shows what to do`,
     );
   }
 

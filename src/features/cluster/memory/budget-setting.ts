@@ -33,6 +33,7 @@ export function checkBudget(
     ? `it has only ${formatBytes(totalBytes)}`
     : `its daemons need at least ${formatBytes(minimumBytes)}`;
   const nearest = isTooLarge ? Math.floor(totalBytes / mib) : Math.ceil(minimumBytes / mib);
+  // No button: only a command sets a budget.
   const hint =
     minimumBytes > totalBytes
       ? `No memory budget is large enough for the daemons of ${node}. Add memory, or move a disk or a service to another node.`

@@ -111,6 +111,7 @@ export const feature: Feature<typeof meshEndpoints> = {
     removeStaticPeer: ({ address }, { daemon }) => {
       const peer = parsePeer(address, daemon.settings.lobbyPort);
       if (!daemon.staticPeers.remove(peer)) {
+        // No button: the page has no list of added addresses.
         throw new MicrocephError("NOT_FOUND", `${address} was not added by \`microceph mesh add\``, {
           hint: "Run `microceph mesh peers` to see the added addresses.",
         });
@@ -123,6 +124,7 @@ export const feature: Feature<typeof meshEndpoints> = {
       const value = settingsOf(cluster)[key];
       if (value === undefined)
         throw new MicrocephError("NOT_FOUND", `the setting ${key} is not set`, {
+          // No button: the page has no list of these settings.
           hint: "Run `microceph mesh setting list` to see the settings that are set.",
         });
       return { key, value };

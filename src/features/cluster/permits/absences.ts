@@ -1,4 +1,4 @@
-import { shellWord } from "#ids/shell-word.ts";
+import type { MemberRef } from "#health/condition.ts";
 import type { PermitBody, Scope } from "./contract.ts";
 
 export interface HostFacts {
@@ -27,8 +27,10 @@ export interface Absence extends Parts {
   readonly scope: Scope;
   /** A `permit` ends by itself. A `reservation` may last until the owner acts. A `fault` was not planned. */
   readonly kind: "permit" | "reservation" | "fault";
-  /** A clause that explains the absence, and says how to end a reservation. */
+  /** A clause that explains the absence. */
   readonly reason: string;
+  /** The member that the owner has put into maintenance, if that is the cause. */
+  readonly maintained?: MemberRef;
 }
 
 /** What a request stops. A step that stops nothing can still need a whole cluster. */
@@ -80,8 +82,8 @@ function causesOn({ id: peer, name, alive, isStoppedVoter, maintainedBy, hungOsd
     causes.push({ scope: { kind: "voter", peer }, kind: "fault", reason: `the voter ${name} does not vote` });
   const scope = { kind: "host", peer } as const;
   if (maintainedBy === "operator") {
-    const reason = `${name} is in maintenance, and counts as off until you run \`microceph cluster maintenance exit ${shellWord(name)}\``;
-    causes.push({ scope, kind: "reservation", reason });
+    const reason = `${name} is in maintenance, and counts as off until the maintenance ends`;
+    causes.push({ scope, kind: "reservation", reason, maintained: { id: peer, name } });
   } else if (maintainedBy === "cluster") {
     causes.push({ scope, kind: "permit", reason: `${name} is being updated, rebooted or shut down` });
   } else if (!alive) causes.push({ scope, kind: "fault", reason: `${name} does not answer` });

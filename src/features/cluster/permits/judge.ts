@@ -4,6 +4,7 @@ import type { Forecast, PoolForecast } from "#ceph/placement/forecast.ts";
 import { blockedText, poolNamed, summarize } from "#ceph/placement/obstacles.ts";
 import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { missingWithout, type Serving } from "#ceph/plan/without-hosts.ts";
+import { run, say, type Text } from "#health/text.ts";
 import { type Absence, type HostFacts, partsOf, type Stopped } from "./absences.ts";
 import { lackOf, type Need, type RecoveryFacts } from "./whole-cluster.ts";
 
@@ -93,6 +94,17 @@ export function unknownObstacle(problem: string): Obstacle {
 
 export function textOf(obstacles: readonly Obstacle[]): string {
   return obstacles.map(({ text }) => text).join("; ");
+}
+
+/** A member whose maintenance contributes to the obstacles. */
+export function maintainedIn(obstacles: readonly Obstacle[]): Absence["maintained"] {
+  return obstacles.flatMap(({ causes }) => causes).find(({ maintained }) => maintained)?.maintained;
+}
+
+/** How to end a maintenance that contributes to the obstacles. */
+export function adviceOf(obstacles: readonly Obstacle[]): Text | undefined {
+  const member = maintainedIn(obstacles);
+  return member && say`when ${member.name} is running again, ${run("endMaintenance", { member })}`;
 }
 
 export function hasCause(obstacles: readonly Obstacle[], ...kinds: readonly Absence["kind"][]): boolean {

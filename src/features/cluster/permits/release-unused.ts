@@ -1,8 +1,9 @@
 // A permit never expires. It ends only when its holder is known to have finished, or when the owner revokes it.
+
 import { z } from "zod";
 import { type Job, job } from "#api/contract/jobs.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { say, withCommand } from "#health/text.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { Decisions, MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
@@ -70,7 +71,7 @@ export async function revokePermits(
   if (first === undefined || host === undefined) return undefined;
   if (host.alive) {
     throw new MicrocephError("NOT_FOUND", `the job ${id} belongs to ${host.name}, which is online`, {
-      hint: `Run \`microceph jobs cancel ${id} --target ${shellWord(host.name)}\`.`,
+      hint: say`cancel the job on ${host.name}${withCommand("open", { words: ["jobs", "cancel", id, "--target", host.name] })}`,
     });
   }
   for (const permit of permits) await recordOnLeader(cluster, { event: "revoke", permit }, signal);

@@ -1,10 +1,11 @@
 import type { PoolForecast } from "#ceph/placement/forecast.ts";
 import type { RollingStep } from "#ceph/plan/rolling.ts";
 import { isMicrocephError } from "#errors/microceph-error.ts";
+import { clause } from "#health/text.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Scope } from "./contract.ts";
 import { type BoundedCall, checkStop, knownAbsences } from "./facts.ts";
-import { judgeLayout, type Obstacle, type StopRequest } from "./judge.ts";
+import { adviceOf, judgeLayout, type Obstacle, type StopRequest } from "./judge.ts";
 
 type Step = Pick<RollingStep, "type" | "id">;
 
@@ -46,12 +47,12 @@ export async function checkSeries(
   return null;
 }
 
-/** The reason of a reservation already says how to end it, so only an obstacle in the layout gets the advice. */
-export function seriesRefusal(
-  { about, text }: Obstacle,
-  advice = "Use --force to accept the interruption",
-): string {
-  return about === "layout" ? `${text}. ${advice}` : text;
+/** An obstacle with its advice for a terminal. Only an obstacle in the layout can be accepted. */
+export function seriesRefusal(obstacle: Obstacle, advice = "Use --force to accept the interruption"): string {
+  const { about, text } = obstacle;
+  if (about === "layout") return `${text}. ${advice}`;
+  const toEndMaintenance = adviceOf([obstacle]);
+  return toEndMaintenance === undefined ? text : `${text}; ${clause(toEndMaintenance)}`;
 }
 
 /** The pools with every OSD up and all data clean; none if Ceph cannot tell. */

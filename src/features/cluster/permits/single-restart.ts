@@ -12,7 +12,7 @@ import { runnerOf } from "#node/runtime-of.ts";
 import { waitAtMost } from "#node/wait-at-most.ts";
 import type { Scope, SingleRestartRequest } from "./contract.ts";
 import type { BoundedCall } from "./facts.ts";
-import { type Obstacle, type StopRequest, textOf } from "./judge.ts";
+import { adviceOf, type Obstacle, type StopRequest, textOf } from "./judge.ts";
 import { canRecord, jobPermit, Permit } from "./permit.ts";
 
 type Daemon = Extract<Scope, { kind: "mon" | "osd" }>;
@@ -70,7 +70,9 @@ export async function permitRestart(
   const accepts = cluster.journal.members().size < 3 && !wasInterrupted ? "any" : "unavoidable";
   const obstacles = await waitFor(permit, { scope, accepts }, work);
   if (obstacles.length === 0) return permit;
-  throw new MicrocephError("STOP_REFUSED", `${purpose} was refused, because ${textOf(obstacles)}`);
+  throw new MicrocephError("STOP_REFUSED", `${purpose} was refused, because ${textOf(obstacles)}`, {
+    hint: adviceOf(obstacles),
+  });
 }
 
 /** Returns the obstacles that remain. */

@@ -8,6 +8,7 @@ import {
   shortVersion,
 } from "#ceph/plan/rolling.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { adviceOf } from "#features/cluster/permits/judge.ts";
 import { checkSeries, seriesRefusal } from "#features/cluster/permits/series.ts";
 import type { MemberWork, Remembers } from "#node/define-job.ts";
 import type { RunsCephCommands } from "#node/member/member-roles.ts";
@@ -29,6 +30,7 @@ export const rollingMemory = z.object({
   earlier: z.record(z.string(), z.array(z.string())).default({}),
 });
 
+// No button: the page cannot accept the interruption of a restart.
 const adviceWithoutForce =
   "To accept the interruption and restart the daemons, run `microceph cluster upgrade run --all --force`. That command also upgrades Ceph if a newer release is installed";
 
@@ -84,7 +86,12 @@ export async function restartInTurn(
     const repaired = withPending ? facts.members.flatMap(stuckUnits) : [];
     // The preparation changes the cluster, so it must not precede restarts that would be refused.
     const lasting = force ? null : await checkSeries(cluster, wanted, call, { acceptsDowntime, repaired });
-    if (lasting !== null) throw new MicrocephError("UPGRADE_BLOCKED", seriesRefusal(lasting, advice));
+    if (lasting !== null) {
+      const hint = adviceOf([lasting]);
+      throw new MicrocephError("UPGRADE_BLOCKED", hint ? lasting.text : seriesRefusal(lasting, advice), {
+        hint,
+      });
+    }
     await prepare?.(facts);
     // The preparation of an update restarts daemons itself.
     const isUpdate = withPending && facts.members.some(({ programs }) => programs?.candidate_ceph);

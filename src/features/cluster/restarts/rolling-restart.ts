@@ -6,7 +6,7 @@ import type { ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { handOverMetadataServer } from "#features/cluster/maintenance/hand-over.ts";
 import { checkWhole } from "#features/cluster/permits/facts.ts";
-import { hasCause, textOf } from "#features/cluster/permits/judge.ts";
+import { adviceOf, hasCause, textOf } from "#features/cluster/permits/judge.ts";
 import { jobPermit, type Permit } from "#features/cluster/permits/permit.ts";
 import { stopRequestOf } from "#features/cluster/permits/series.ts";
 import { backlogOf } from "#features/cluster/permits/single-restart.ts";
@@ -85,7 +85,8 @@ export function rollingOf(
       if (tools.isCancelled?.()) continue;
       if (obstacles.length === 0) return permit;
       const lasting = next?.type === "mon" && !force ? obstacles.filter(({ isLasting }) => isLasting) : [];
-      if (lasting.length > 0) throw new MicrocephError("UPGRADE_BLOCKED", textOf(lasting));
+      if (lasting.length > 0)
+        throw new MicrocephError("UPGRADE_BLOCKED", textOf(lasting), { hint: adviceOf(lasting) });
       const left = backlogOf(cluster);
       if (left > 0 && left < fewestLeft && !force) {
         fewestLeft = left;
@@ -99,7 +100,10 @@ export function rollingOf(
       // With all data whole that changes by itself only where a manager has not heard of everything yet.
       const isNeeded = neededSince !== null && performance.now() - neededSince > neededMs;
       if (isNeeded || performance.now() > end) {
-        if (!force) throw new MicrocephError("UPGRADE_BLOCKED", `gave up waiting before ${before}: ${why}`);
+        if (!force)
+          throw new MicrocephError("UPGRADE_BLOCKED", `gave up waiting before ${before}: ${why}`, {
+            hint: adviceOf(obstacles),
+          });
         warnings.push(`continued despite a problem before ${before}: ${why}`);
         return permit;
       }

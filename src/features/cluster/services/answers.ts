@@ -2,6 +2,7 @@ import { isFollowing } from "#control/services/follow-virtual-ip.ts";
 import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { checkOverview, say } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -158,6 +159,6 @@ export async function untilServicesAnswer(
   };
   if (await pollUntil(check, { deadlineMs: answerTimeoutMs, intervalMs: 500, signal })) return;
   throw new MicrocephError("NOT_READY", `not every service answers: ${problems}`, {
-    hint: "Run `microceph status` to see the cause. When the services answer, run this command again.",
+    hint: say`${checkOverview} to see the cause. When the services answer, {run this command|try} again`,
   });
 }

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { MaybeUnchanged } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { mayRun, say, worded } from "#health/text.ts";
 import { begunMemory, defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
@@ -30,10 +31,9 @@ export function unreachableNames(cluster: KnowsMembers): string[] {
 /** A job is resumed when its host starts again. A shutdown must then not power the cluster off a second time. */
 function refuseResumption(work: MemberWork & Remembers<z.infer<typeof begunMemory>>): void {
   if (work.isResumed) {
-    throw new MicrocephError(
-      "CANCELLED",
-      "The shutdown was interrupted by a restart of microcephd. To complete it, run `microceph cluster shutdown --yes` again. To undo it, run `microceph cluster shutdown --cancel`",
-    );
+    throw new MicrocephError("CANCELLED", "The shutdown was interrupted by a restart of microcephd", {
+      hint: say`to complete it, ${worded(mayRun("open", { words: ["cluster", "shutdown", "--yes"] }), say`shut the cluster down`)} again. To undo it, ${mayRun("cancelShutdown")}`,
+    });
   }
   work.remember({ begun: true });
 }

@@ -35,12 +35,14 @@ export function checkBootstrap(
   if (deferCeph && (monIp ?? publicNetwork ?? clusterNetwork ?? v2Only)) {
     throw new MicrocephError(
       "USAGE",
+      // No button: only the command has --defer-ceph.
       "Ceph's network options cannot be combined with --defer-ceph; pass them later to `microceph cluster bootstrap-ceph`",
     );
   }
   if (requestedCipher(request.defaultCipher) !== null && deferCeph) {
     throw new MicrocephError(
       "USAGE",
+      // No button: only the command has --defer-ceph.
       "--default-cipher cannot be used with --defer-ceph; pass it later to `microceph cluster bootstrap-ceph`",
     );
   }
@@ -68,6 +70,7 @@ function checkHostLocal(request: BootstrapRequest): void {
   if (conflict === undefined) return;
   throw new MicrocephError(
     "USAGE",
+    // No button: the page cannot choose a network.
     `a host-local cluster runs Ceph only at ${hostLocalAddress}, so it cannot be created with ${conflict}; run: microceph cluster bootstrap --mon-ip ${hostLocalAddress}`,
   );
 }
@@ -86,6 +89,7 @@ export function checkFresh(daemon: NodeContext): void {
   const { state } = daemon.membership.lifecycle;
   // Not "Database is online", which the charm takes for success.
   if (state === "removed") {
+    // No button: the page cannot reset a node.
     const text = "this node was removed from its cluster: run `microceph cluster reset` first";
     throw new MicrocephError("ALREADY_INITIALIZED", text, {
       data: { state },

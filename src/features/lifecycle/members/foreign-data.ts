@@ -36,6 +36,7 @@ function refuse({ cluster, daemon }: Call, problem: (node: string) => string): n
   const node = memberById(cluster, cluster.self)?.name ?? daemon.settings.name;
   throw new MicrocephError(
     "CLUSTER_NOT_CHOSEN",
+    // No button: only the machine's own terminal proves who owns it.
     `${problem(node)}. If ${node} is your machine, run \`microceph mesh join ${cluster.options.cluster.id}\` on ${node} itself, and try again`,
     { hint: "Nothing was changed.", data: { node } },
   );

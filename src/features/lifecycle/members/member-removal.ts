@@ -14,6 +14,7 @@ import {
 } from "#features/storage/disks/removing/removal-check.ts";
 import type { Leavers } from "#features/storage/disks/removing/removal-verdict.ts";
 import { leftData, leftDataOf, leftDataWarning } from "#features/storage/disks/removing/unerased-fact.ts";
+import { clause, mayRun, say, toSee, worded } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import { shellWord } from "#ids/shell-word.ts";
@@ -173,14 +174,14 @@ function outline(
   const moved = movedDisks(cluster).find(({ former, unadopted }) => former.id === id && unadopted.length > 0);
   const keepDisks =
     moved &&
-    `${moved.host.name} has disks of ${name}; to keep their data, first run \`microceph ${moved.isReinstalled ? `cluster take-back ${shellWord(name)}` : `disk adopt --target ${shellWord(moved.host.name)}`}\``;
+    say`${moved.host.name} has disks of ${name}; to keep their data, first ${worded(moved.isReinstalled ? mayRun("open", { words: ["cluster", "take-back", name] }) : mayRun("open", { words: ["disk", "adopt", "--target", moved.host.name] }), say`follow the advice of the overview`)}`;
   if (!dead && state === "failed") {
     throw new MicrocephError(
       "MEMBER_DEAD",
       `${name} is unreachable, so it cannot hand over its data and roles`,
       {
         data: { node: name },
-        ...(keepDisks && { hint: `${keepDisks}.` }),
+        ...(keepDisks && { hint: keepDisks }),
       },
     );
   }
@@ -199,7 +200,7 @@ function outline(
       (dead
         ? `recreate the data of ${disks} on other disks, if enough hosts and disks remain; the member's disks are not erased, so their data stays readable unless they are encrypted`
         : `move the data of ${disks} to other disks, then erase the member's disks in the background`),
-    keepDisks !== undefined && `give up disks that still exist: ${keepDisks}`,
+    keepDisks !== undefined && `give up disks that still exist: ${clause(keepDisks)}`,
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
       .map((type) => `replace the member's ${type} with one on another host`),
@@ -416,7 +417,7 @@ function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): Nam
     // It must not suggest a similar name, because the user may then remove the wrong member.
     throw new MicrocephError("NOT_FOUND", `cluster member not found: no node matches "${text}"`, {
       data: error.data,
-      hint: "The node might have been removed already. `microceph cluster list` shows the members.",
+      hint: say`the node might have been removed already. ${toSee("the members", "open", { words: ["cluster", "list"] })}`,
     });
   }
 }

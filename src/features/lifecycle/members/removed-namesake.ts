@@ -48,6 +48,7 @@ export function refuseRemovedNamesake(
   // MicroCloud shows only the message, so the command is not in the hint.
   throw new MicrocephError(
     "AMBIGUOUS_NODE",
+    // No button: the page names a member by its ID.
     `the failed member ${member.name} has already been removed, and another installation has that name now. To remove that member too, run \`microceph cluster remove ${member.id} ${flag}\``,
     { hint: "Nothing was changed.", data: { node: text } },
   );

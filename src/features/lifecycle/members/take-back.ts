@@ -10,6 +10,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-e
 import { moveTargets } from "#features/protection/backup/targets/stored-targets.ts";
 import { type AdoptedDisk, diskEndpoints } from "#features/storage/disks/contract.ts";
 import { inheritSettings } from "#features/storage/disks/former-host.ts";
+import { mayRun, mention, overview, say, toSee, worded } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { isOffline } from "#mesh/presence/presence-member.ts";
@@ -70,7 +71,10 @@ export function chooseReinstalled(cluster: KnowsDisks, node: string, consent: bo
   const offer = offers.find(({ former, host }) => former.id === id || host.id === id);
   if (offer === undefined) {
     throw new MicrocephError("NOT_FOUND", `the cluster does not recognise ${node} as a reinstalled host`, {
-      hint: "If `microceph mesh status` lists the host as pending, approve it first. If another member is taking the host back, wait until that has finished. Otherwise the host must have its former disks, and its former installation must be offline and not revoked. `microceph status` then offers this command. For disks that you have moved to another host, run `microceph disk adopt` there.",
+      hint: worded(
+        say`if ${mention("listNodes")} lists the host as pending, approve it first. If another member is taking the host back, wait until that has finished. Otherwise the host must have its former disks, and its former installation must be offline and not revoked. ${overview} then offers this command. For disks that you have moved to another host, ${mayRun("open", { words: ["disk", "adopt"] })} there`,
+        say`the node must have its former disks, and its former installation must be off. The overview then offers to take it back`,
+      ),
     });
   }
   if (offer.missing.length > 0 && !consent) {
@@ -223,12 +227,15 @@ async function requireFormerGone({ former }: TakeBack, work: MemberWork): Promis
   await waitAtMost(patienceMs, () => !isMember() || presenceOf(cluster, former.id) !== "suspect", work);
   if (isRevoked(cluster, former)) {
     throw new MicrocephError("MEMBER_LEAVING", `${former.name} was revoked, so it cannot be taken back`, {
-      hint: "To use its disks, run `microceph disk adopt` on the host that has them.",
+      hint: worded(
+        say`to use its disks, ${mayRun("open", { words: ["disk", "adopt"] })} on the host that has them`,
+        say`the overview offers to find its disks on the node that has them`,
+      ),
     });
   }
   if (isMember() && !isOffline(presenceOf(cluster, former.id))) {
     throw new MicrocephError("MEMBER_ALIVE", `the former installation of ${former.name} is online again`, {
-      hint: "Shut the former installation down. `microceph status` then shows how to continue.",
+      hint: say`shut the former installation down. ${overview} then shows how to continue`,
     });
   }
 }
@@ -246,7 +253,7 @@ async function requireOnlyMissingLeft({ former, host, missing }: TakeBack, work:
     );
   };
   await waitAtMost(patienceMs, () => isAlive(cluster, host.id) && endangered().length === 0, work);
-  const hint = `No disk was removed. Start ${former.name} with all of its disks. \`microceph status\` then shows how to continue.`;
+  const hint = say`no disk was removed. Start ${former.name} with all of its disks. ${overview} then shows how to continue`;
   if (!isAlive(cluster, host.id))
     throw new MicrocephError("PEER_UNREACHABLE", `the reinstalled ${former.name} does not answer`, { hint });
   if (endangered().length > 0) {
@@ -266,7 +273,7 @@ async function requirePlacedOnHost({ host, osds }: TakeBack, { cluster, signal }
   const elsewhere = osds.filter((osd) => tree.osds.find(({ id }) => id === osd)?.host !== host.handle);
   if (elsewhere.length > 0) {
     throw new MicrocephError("DISK_IN_USE", `Ceph does not list ${osdList(elsewhere)} on ${host.name}`, {
-      hint: `\`ceph osd tree\` must show these OSDs below the host ${host.handle}. No role was transferred.`,
+      hint: say`${mention("ceph", { calls: ["osd tree"] })} must show these OSDs below the host ${host.handle}. No role was transferred`,
     });
   }
 }
@@ -311,7 +318,7 @@ async function adoptDisks(request: TakeBack, work: MemberWork): Promise<void> {
   await waitAtMost(patienceMs, () => down().length === 0, work);
   if (down().length > 0) {
     throw new MicrocephError("DEADLINE_EXCEEDED", `${osdList(down())} did not start on ${host.name}`, {
-      hint: "`microceph disk list` shows why. Correct the cause, and try again.",
+      hint: say`${toSee("the disks' faults", "listDisks")}. Correct the cause, and try again`,
     });
   }
 }

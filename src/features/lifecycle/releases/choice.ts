@@ -1,5 +1,7 @@
 // Which release an update installs next. The functions are pure.
+
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say } from "#health/text.ts";
 import { compareBuilds, isEarlierBuild } from "#version/build-order.ts";
 import { cephObstacle, etcdObstacle, obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 import type { ReleaseSummary } from "./contract.ts";
@@ -30,7 +32,7 @@ export function versionRefusal(member: Versions, release: ReleaseSummary): Micro
       "RELEASE_REFUSED",
       `${refusal}, because it runs the later build ${member.build}`,
       {
-        hint: "To go back from an unfinished update, run `microceph update run --undo`. Otherwise follow the steps in docs/upgrade.md.",
+        hint: say`to go back from an unfinished update, ${mayRun("undoUpdate")}. Otherwise follow the steps in docs/upgrade.md`,
       },
     );
   }

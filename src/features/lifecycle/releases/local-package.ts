@@ -1,6 +1,8 @@
 // This member's copies of packages.
+
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { installObstacle } from "#features/lifecycle/host-updates/host-task.ts";
+import { mayRun, say } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -39,7 +41,7 @@ export async function awaitRecord(
   const found = await pollUntil(async () => packageRecords(cluster).find(matches), options);
   if (found !== undefined) return found;
   throw new MicrocephError("NO_RELEASE", `the members do not hold a package of ${build}`, {
-    hint: "Run `microceph update run` to install the newest release, or install that package with apt.",
+    hint: say`${mayRun("runUpdate")} to install the newest release, or install that package with apt`,
   });
 }
 

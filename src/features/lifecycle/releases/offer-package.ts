@@ -1,7 +1,9 @@
 // "Add a machine": offers the package of the cluster's version to a new host (docs/design/updates.md).
+
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
 import { readHostState } from "#features/lifecycle/host-updates/host-task.ts";
+import { mention, overview, say, worded } from "#health/text.ts";
 import { begunMemory, defineJob } from "#node/define-job.ts";
 import { unfinishedUpdateOf } from "#node/installation/unfinished-fact.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
@@ -74,6 +76,7 @@ export async function offerPackage(
   };
 }
 
+// No button: the page cannot name a file of the host.
 const nameFileHint =
   "Copy the .deb file from which the members were installed to /var/tmp on a member, and run `microceph cluster add --package FILE` there as root.";
 
@@ -91,7 +94,7 @@ function settledBuild(cluster: MemberContext): string | undefined {
   if (builds.length > 1) {
     const list = builds.map(([build, same]) => `${build} on ${same.map(({ name }) => name).join(", ")}`);
     throw new MicrocephError("NOT_READY", `the members run different versions: ${list.join("; ")}`, {
-      hint: "If `microceph update status` shows an update, let it finish or follow its advice. Otherwise install the newest of these versions on the other members.",
+      hint: say`if ${worded(mention("open", { words: ["update", "status"] }), overview)} shows an update, let it finish or follow its advice. Otherwise install the newest of these versions on the other members`,
     });
   }
   // A new host has no package to return to. But an update waits for an offline member, which the host may replace.
@@ -99,7 +102,7 @@ function settledBuild(cluster: MemberContext): string | undefined {
   const isUnfinished = namedMembers(cluster).some(({ id }) => unfinishedUpdateOf(nodes[id]) !== undefined);
   if (isUnfinished && members.every(({ alive }) => alive)) {
     throw new MicrocephError("NOT_READY", "an update is unfinished, and a new machine could not undo it", {
-      hint: "Finish or undo the update first. `microceph status` shows the next step.",
+      hint: say`finish or undo the update first. ${overview} shows the next step`,
     });
   }
   return builds[0]?.[0];

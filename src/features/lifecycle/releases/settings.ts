@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import { time } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say } from "#health/text.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import { byProperty, wholeValue } from "#state/document/merge-rule.ts";
@@ -72,8 +73,7 @@ export function keyHashOf({ key }: UpdateSource): string {
   return createHash("sha256").update(key, "base64").digest("hex");
 }
 
-export const setSourceHint =
-  "Run `microceph update channel --source URL --key FILE` with the repository's URL or directory, and its file microceph-mesh.gpg.";
+export const setSourceHint = say`${mayRun("setUpdateSource")} with the repository's URL or directory, and its file microceph-mesh.gpg`;
 
 /** Throws NO_RELEASE. */
 export function requireSource(cluster: ReadsDocument): UpdateSource {

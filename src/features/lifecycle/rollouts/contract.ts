@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, logLines, name, nodeReference, type Shape, text } from "#api/contract/shape.ts";
+import { flag, logLines, name, nodeReference, refusal, type Shape, text } from "#api/contract/shape.ts";
 import { action, rolloutBody, stopBody } from "./decisions.ts";
 
 const reboot = z
@@ -60,6 +60,7 @@ const rolloutPlan = z.object({
     .optional()
     .describe("about a new series of Ceph or etcd, which the update leaves pending"),
   refusal: text.nullable().describe("why the rollout would be refused"),
+  refused: refusal,
 });
 export type RolloutPlan = Shape<typeof rolloutPlan>;
 

@@ -5,6 +5,7 @@ import { plannedRelease } from "#features/lifecycle/releases/planned-release.ts"
 import type { Feature } from "#node/feature.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { askMember, requestFor } from "#node/member-job.ts";
+import { shownRefusal } from "#node/refusal.ts";
 import { agentSteps } from "./agent-step.ts";
 import { isRejected } from "./automatic.ts";
 import { rolloutConditions } from "./conditions.ts";
@@ -83,7 +84,8 @@ export const feature: Feature<typeof rolloutEndpoints> = {
         downtime,
         delays: await restartDelays(cluster, isAffected, signal),
         ...(update && (await plannedRelease(cluster, path, signal))),
-        refusal,
+        refusal: refusal && [refusal.message, refusal.hint?.replace(/\.$/, "")].filter(Boolean).join(". "),
+        refused: shownRefusal(refusal),
       };
     },
     runUpdate: (request, { join }) => join(updateJob, request),

@@ -46,7 +46,7 @@ function recorded({ cluster, id }: MemberWork): Rollout | undefined {
 /** Throws ROLLOUT_REFUSED or CONSENT_NEEDED. An automatic rollout omits the steps that would need consent. */
 async function acceptedSurvey(work: MemberWork, request: Request, build: Intent["build"]): Promise<Survey> {
   const found = await survey(work.cluster, { ...request, build }, work.signal);
-  if (found.refusal !== null) throw new MicrocephError("ROLLOUT_REFUSED", found.refusal);
+  if (found.refusal !== null) throw found.refusal;
   if (request.accept_downtime || found.downtime.length === 0) return found;
   if (request.cause === "owner") {
     throw new MicrocephError(
@@ -168,7 +168,7 @@ export const undoJob = defineJob({
           .every((one) => one === build)
       )
         return build;
-      throw new MicrocephError("ROLLOUT_REFUSED", target.refusal);
+      throw new MicrocephError("ROLLOUT_REFUSED", target.refusal, { hint: target.hint });
     };
     // Only those daemons restart whose interruption the owner has accepted for the update.
     const scope = { reboot: "never", system_updates: false, accept_downtime: true } as const;
@@ -201,7 +201,8 @@ export const automaticJob = defineJob({
     if (cause === "catch-up") {
       const isUndo = rollouts.findLast(({ body }) => body.build !== null)?.body.isUndo === true;
       const target = isUndo ? undoTarget(await onlineInstallations(cluster, work.signal)) : null;
-      if (target !== null && "refusal" in target) throw new MicrocephError("ROLLOUT_REFUSED", target.refusal);
+      if (target !== null && "refusal" in target)
+        throw new MicrocephError("ROLLOUT_REFUSED", target.refusal, { hint: target.hint });
       return start(work, {
         ...quiet,
         isUndo,

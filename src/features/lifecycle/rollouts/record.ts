@@ -1,5 +1,6 @@
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { run, say } from "#health/text.ts";
 import type { Json } from "#ids/json.ts";
 import { askLeader } from "#node/member/ask-leader.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -12,14 +13,18 @@ import { rolloutTitle, stepTitle } from "./step-title.ts";
 type RolloutRecord = Shape<typeof rolloutRecord>;
 
 /** Why no other rollout may start; null if one may. */
-export function runningRollout(rollouts: readonly Rollout[]): string | null {
+export function runningRollout(rollouts: readonly Rollout[]): MicrocephError | null {
   const running = rollouts.find(
     (one) => openTurnOf(one) !== undefined || (one === rollouts.at(-1) && stateOf(one) === "running"),
   );
   if (running === undefined) return null;
   const turn = openTurnOf(running)?.turn;
   const step = turn === undefined ? "" : `, at the step "${stepTitle(turn.action, turn.name)}"`;
-  return `an update or a reboot of the cluster is already in progress${step}. To follow it, run: microceph update status`;
+  return new MicrocephError(
+    "ROLLOUT_REFUSED",
+    `an update or a reboot of the cluster is already in progress${step}`,
+    { hint: say`to follow it, ${run("open", { words: ["update", "status"] })}` },
+  );
 }
 
 /** The leader's part of `recordOnLeader`. Idempotent. Throws ROLLOUT_REFUSED, NO_QUORUM or LEASE_LOST. */
@@ -30,7 +35,7 @@ export async function record(
   const rollouts = rolloutsOf(journal.entries());
   if (start !== undefined && !rollouts.some(({ body }) => body.id === start.id)) {
     const running = runningRollout(rollouts);
-    if (running !== null) throw new MicrocephError("ROLLOUT_REFUSED", running);
+    if (running !== null) throw running;
     const what = rolloutTitle(start).replace("The", "the");
     const reason = {
       owner: `an operator requested ${what}`,

@@ -1,4 +1,4 @@
-import { messageOf } from "#errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { outageObstacles } from "#features/cluster/maintenance/planned-outage.ts";
 import { checkWhole } from "#features/cluster/permits/facts.ts";
 import { checkSeries } from "#features/cluster/permits/series.ts";
@@ -6,6 +6,7 @@ import { wholeCluster } from "#features/cluster/permits/whole-cluster.ts";
 import { programsOfMembers, stuckUnits } from "#features/cluster/restarts/member-programs.ts";
 import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
 import { isEarlierBuild, updateSettings } from "#features/lifecycle/releases/settings.ts";
+import { mayRun, overview, run, say, type Text, withCommand, worded } from "#health/text.ts";
 import { durationInWords } from "#ids/duration.ts";
 import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -34,7 +35,7 @@ export interface Survey {
   readonly absent: readonly NamedMember[];
   readonly isWhole: boolean;
   readonly downtime: readonly string[];
-  readonly refusal: string | null;
+  readonly refusal: MicrocephError | null;
 }
 
 interface Host extends NamedMember {
@@ -50,14 +51,17 @@ export function chosenNode(cluster: MemberContext, node: string | undefined): st
 export async function survey(cluster: MemberContext, intent: Intent, signal: AbortSignal): Promise<Survey> {
   const members = namedMembers(cluster);
   const absent = members.filter(({ alive }) => !alive);
-  const refuse = (refusal: string): Survey => ({ steps: [], absent, isWhole: false, downtime: [], refusal });
+  const refuse = (reason: string | MicrocephError, hint?: Text): Survey => {
+    const refusal = typeof reason === "string" ? refused(reason, hint) : reason;
+    return { steps: [], absent, isWhole: false, downtime: [], refusal };
+  };
   const rollouts = rolloutsOf(cluster.journal.entries());
   const running = runningRollout(rollouts);
   if (running !== null) return refuse(running);
   if (intent.node !== undefined && !members.some(({ id }) => id === intent.node))
     return refuse("the node to reboot is no longer a member");
   if (intent.build !== null && !intent.isUndo && updateSettings(cluster).isHeld)
-    return refuse("updates are on hold. To allow them, run: microceph update unhold");
+    return refuse("updates are on hold", say`to allow them, ${run("unholdUpdates")}`);
   const answers = await Promise.all(
     members.filter(({ alive }) => alive).map((one) => hostOf(cluster, one, signal)),
   );
@@ -77,7 +81,8 @@ export async function survey(cluster: MemberContext, intent: Intent, signal: Abo
   const faults = [...absent.map(({ name }) => `${name} is offline`), ...lacking.map(({ text }) => text)];
   if (faults.length > 0 && (intent.reboot !== "never" || intent.system_updates)) {
     return refuse(
-      `hosts are rebooted only while the cluster has no fault, but ${faults.slice(0, 4).join("; ")}. To see what to do, run: microceph status`,
+      `hosts are rebooted only while the cluster has no fault, but ${faults.slice(0, 4).join("; ")}`,
+      say`${overview} shows what to do`,
     );
   }
   const obstacles = new Map<string, readonly string[]>();
@@ -91,7 +96,8 @@ export async function survey(cluster: MemberContext, intent: Intent, signal: Abo
   const stopped = participants.find(({ isStoppedVoter, needsPackage }) => isStoppedVoter && !needsPackage);
   if (stopped !== undefined) {
     return refuse(
-      `the voter ${stopped.name} has this package and does not vote, so updating another voter could end the quorum. To see what to do, run: microceph status`,
+      `the voter ${stopped.name} has this package and does not vote, so updating another voter could end the quorum`,
+      say`${overview} shows what to do`,
     );
   }
   const daemonRestart = restartsDaemons ? { interrupts: interruption !== null } : null;
@@ -121,13 +127,33 @@ async function hostOf(
   }
 }
 
-function whyUnfit({ name, state }: Host, { build, reboot, system_updates, isUndo }: Intent): string | null {
-  if ((build !== null || system_updates) && state.installation !== "deb")
-    return `${name} was not installed from the Debian package, so the cluster cannot install packages there. To see how to update it, run \`microceph update check\` on ${name}`;
-  if (reboot !== "never" && !state.canReboot)
-    return `this installation cannot reboot ${name}. For one host at a time, run \`microceph cluster maintenance enter NODE\`, reboot the host, and run \`microceph cluster maintenance exit NODE\``;
+function refused(reason: string, hint?: Text): MicrocephError {
+  return new MicrocephError("ROLLOUT_REFUSED", reason, { hint });
+}
+
+function whyUnfit(
+  { name, state }: Host,
+  { build, reboot, system_updates, isUndo }: Intent,
+): MicrocephError | null {
+  if ((build !== null || system_updates) && state.installation !== "deb") {
+    return refused(
+      `${name} was not installed from the Debian package, so the cluster cannot install packages there`,
+      worded(
+        say`to see how to update it, ${mayRun("checkForUpdate")} on ${name}`,
+        say`update ${name} on the machine itself, in the same way as it was installed`,
+      ),
+    );
+  }
+  if (reboot !== "never" && !state.canReboot) {
+    return refused(
+      `this installation cannot reboot ${name}`,
+      say`for one {host|node} at a time, start its maintenance${withCommand("open", { words: ["cluster", "maintenance", "enter", "NODE"] })}, reboot it, and end the maintenance${withCommand("endSomeMaintenance")}`,
+    );
+  }
   if (!isUndo && typeof build === "string" && state.build !== null && isEarlierBuild(build, state.build))
-    return `${name} runs ${state.build}, which is newer than ${build}. An update never goes back to an earlier version`;
+    return refused(
+      `${name} runs ${state.build}, which is newer than ${build}. An update never goes back to an earlier version`,
+    );
   return null;
 }
 

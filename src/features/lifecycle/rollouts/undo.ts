@@ -1,5 +1,6 @@
 import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
 import { type MemberInstallation, programsOfMembers } from "#features/cluster/restarts/member-programs.ts";
+import { run, say, type Text } from "#health/text.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 
@@ -25,7 +26,7 @@ export async function onlineInstallations(
 /** The build to which these members can return from an unfinished update, or else why they cannot. */
 export function undoTarget(
   members: readonly UndoFacts[],
-): { readonly build: string } | { readonly refusal: string } {
+): { readonly build: string } | { readonly refusal: string; readonly hint?: Text } {
   const silent = members.find(({ programs }) => programs === null);
   if (silent !== undefined)
     return {
@@ -36,7 +37,8 @@ export function undoTarget(
   const kept = members.flatMap(({ programs }) => programs?.kept_units ?? []);
   if (kept.length > 0) {
     return {
-      refusal: `the update cannot be undone, because a newer version has opened the data of ${kept.slice(0, 5).join(", ")}. Install a corrected version with: microceph update run`,
+      refusal: `the update cannot be undone, because a newer version has opened the data of ${kept.slice(0, 5).join(", ")}`,
+      hint: say`to install a corrected version, ${run("runUpdate")}`,
     };
   }
   const lacking = members.find((one) => one.build !== build && one.programs?.previous_build !== build);

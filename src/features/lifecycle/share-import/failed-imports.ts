@@ -6,7 +6,7 @@ import { jobOutcomes, type MemberOutcome } from "#features/cluster/jobs/outcomes
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { isImportInto, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { Condition } from "#health/condition.ts";
-import { run, say } from "#health/text.ts";
+import { mention, run, say, withCommand, worded } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { importEndpoints } from "./contract.ts";
@@ -40,7 +40,10 @@ export async function lastFailedImport(
       "NOT_FOUND",
       `${daemon.settings.name} has no failed import into the share ${share.name}`,
       {
-        hint: "Name the source, as in `microceph share import NAME SOURCE`, or name the member that ran the import with --target.",
+        hint: worded(
+          say`name the source, as in ${mention("open", { words: ["share", "import", "NAME", "SOURCE"] })}, or name the member that ran the import with --target`,
+          say`start a new import${withCommand("open", { words: ["share", "import", "NAME", "SOURCE"] })}`,
+        ),
       },
     );
   }

@@ -9,10 +9,10 @@ import { smbAccessOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { idOfShare, importSubject, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
+import { inTerminal, overview, say, toSee, withCommand } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { jsonIn } from "#ids/json.ts";
-import { shellWord } from "#ids/shell-word.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { JobTopic } from "#node/jobs.ts";
 import { PeriodicTask } from "#process/periodic-task.ts";
@@ -187,14 +187,14 @@ async function requireSpace(
   const free = (await writableBytes(daemon, signal))[pool];
   if (free === undefined) {
     throw new MicrocephError("IMPORT_REFUSED", `the free space of the pool ${pool} is unknown`, {
-      hint: "Follow the advice of `microceph status` if the pool has unavailable data, and run the import again.",
+      hint: say`follow the advice of ${overview} if {the pool has unavailable data|data is unavailable}, and run the import again`,
     });
   }
   if (needed > free) {
     throw new MicrocephError(
       "IMPORT_REFUSED",
       `the import needs ${formatBytes(needed)}, but the cluster can store only ${formatBytes(free)} more`,
-      { hint: "Add a disk, or import a smaller folder. `microceph capacity` shows the free space." },
+      { hint: say`add a disk, or import a smaller folder. ${toSee("the free space", "showCapacity")}` },
     );
   }
   const total = used + plan.new.bytes + plan.changed.bytes;
@@ -204,7 +204,7 @@ async function requireSpace(
     "IMPORT_REFUSED",
     `the import would bring the share ${name} to ${formatBytes(total)}, but its quota is ${formatBytes(quotaBytes)}`,
     {
-      hint: `Raise the quota with \`microceph share set ${shellWord(name)} --quota ${gibibytes}G\`.${pendingBinAdvice(name, pendingRecycle?.rule)}`,
+      hint: say`raise the quota${withCommand("raiseShareQuota", { name, size: `${gibibytes}G` })}.${inTerminal(say`${pendingBinAdvice(name, pendingRecycle?.rule)}`)}`,
     },
   );
 }

@@ -1,4 +1,5 @@
 // Turns the source that the owner has named into one that a job can open again, also after a reboot.
+
 import { createHash } from "node:crypto";
 import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { listBlockDevices } from "#ceph/disks/inventory.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { tagsOf } from "#features/protection/backup/disks/disk-contents.ts";
 import { unusedDeviceWith } from "#features/protection/backup/disks/disk-mounts.ts";
+import { say, withCommand } from "#health/text.ts";
 import { hostPort } from "#ids/host-port.ts";
 import { isInstalled } from "#process/is-installed.ts";
 import { runProgram } from "#process/run-program.ts";
@@ -131,7 +133,7 @@ async function fileSystemOn(path: string): Promise<{ uuid: string; type: string 
   if (large.length > 0) {
     const paths = [device, ...large].map((one) => one.path).join(", ");
     throw new MicrocephError("USAGE", `${named.path} has several large partitions: ${paths}`, {
-      hint: "Import each of them with `microceph share import NAME PARTITION`.",
+      hint: say`import each of them${withCommand("open", { words: ["share", "import", "NAME", "PARTITION"] })}`,
     });
   }
   const { TYPE: type = "", UUID: uuid = "" } = await tagsOf(device);

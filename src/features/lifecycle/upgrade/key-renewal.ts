@@ -20,6 +20,7 @@ import {
 import { chosenOlderKeys } from "#features/cluster/config/older-keys.ts";
 import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "#features/lifecycle/members/revocation.ts";
+import { mayRun, say } from "#health/text.ts";
 import { shortList } from "#ids/counted.ts";
 import { isPeerId } from "#ids/ids.ts";
 import type { CephWork } from "#node/define-job.ts";
@@ -188,7 +189,8 @@ async function replaceTicketKeys({ ceph, signal }: CephWork): Promise<void> {
   if (!(await untilAnswered(replace, { signal, readOutcome }))) {
     throw new MicrocephError(
       "DEADLINE_EXCEEDED",
-      "Ceph still encrypts authentication tickets with keys of the older type (aes). Run `microceph cluster upgrade run` again.",
+      "Ceph still encrypts authentication tickets with keys of the older type (aes)",
+      { hint: say`${mayRun("upgrade")} again` },
     );
   }
 }

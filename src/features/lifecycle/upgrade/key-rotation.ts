@@ -9,6 +9,7 @@ import { renewBootstrapKeys, renewEntity } from "#control/renew-key.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { checkUnused, connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
 import { wasOlderCipherChosen } from "#features/cluster/config/older-keys.ts";
+import { adviceOf } from "#features/cluster/permits/judge.ts";
 import type { Permit } from "#features/cluster/permits/permit.ts";
 import { checkSeries } from "#features/cluster/permits/series.ts";
 import { readDaemonVersions } from "#features/cluster/restarts/daemon-versions.ts";
@@ -86,7 +87,8 @@ export const rotationJob = defineJob({
       return monitors.map(({ name }) => ({ type: "mon", id: name }));
     };
     const lasting = await checkSeries(cluster, await monitorsToRestart(), call);
-    if (lasting !== null) throw new MicrocephError("UPGRADE_BLOCKED", lasting.text);
+    if (lasting !== null)
+      throw new MicrocephError("UPGRADE_BLOCKED", lasting.text, { hint: adviceOf([lasting]) });
     // A revocation keeps the chosen type, because the operator has not asked to lock older clients out.
     const changesType =
       !isRevocation && wasOlderCipherChosen(cluster) && (await preferNewerKeys(tools, warnings));

@@ -3,6 +3,7 @@ import { kinds } from "#control/decisions.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
 import { type MemberInstallation, programsOfMembers } from "#features/cluster/restarts/member-programs.ts";
+import { run, say } from "#health/text.ts";
 import type { MemberWork } from "#node/define-job.ts";
 import {
   approvedEtcdSetting,
@@ -80,7 +81,8 @@ export async function approveSeries(pending: readonly Series[], tools: MemberWor
   if (missing.length > 0 && cluster.journal.openEntries().some(({ kind }) => kind === kinds.turn)) {
     throw new MicrocephError(
       "UPGRADE_BLOCKED",
-      `the upgrade to ${names} cannot be confirmed during an update or a reboot. Afterwards, run: microceph cluster upgrade run`,
+      `the upgrade to ${names} cannot be confirmed during an update or a reboot`,
+      { hint: say`afterwards, ${run("upgrade")}` },
     );
   }
   for (const { program, series } of missing) {

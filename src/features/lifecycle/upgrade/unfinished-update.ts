@@ -9,6 +9,7 @@ import { type DaemonVersions, readDaemonVersions } from "#features/cluster/resta
 import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
 import { programsOfMembers, stuckUnits } from "#features/cluster/restarts/member-programs.ts";
 import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { MemberWork } from "#node/define-job.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -43,7 +44,8 @@ export async function tryUpdate(
   if (others.length > 0) {
     throw new MicrocephError(
       "UPGRADE_BLOCKED",
-      `an update is unfinished, and the package on ${others.join(", ")} differs from this member's. Complete the update with \`microceph update run\`, or undo it with \`microceph update run --undo\``,
+      `an update is unfinished, and the package on ${others.join(", ")} differs from this member's`,
+      { hint: say`complete the update${withCommand("runUpdate")}, or undo it${withCommand("undoUpdate")}` },
     );
   }
   const rolling = rollingOf(tools, force, warnings, { acceptsDowntime, isTrial: true });

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
-import { recommend, run, say, withCommand } from "#health/text.ts";
+import { recommend, run, say, toSee, withCommand } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
 import {
@@ -209,8 +209,12 @@ export class ChannelAdmin {
 function unknownChannel(name: string | undefined): MicrocephError {
   return new MicrocephError(
     "NOT_FOUND",
-    name === undefined
-      ? "there is no alert channel yet; see: microceph alert add --help"
-      : `there is no alert channel ${name}; see: microceph alert list`,
+    name === undefined ? "there is no alert channel yet" : `there is no alert channel ${name}`,
+    {
+      hint:
+        name === undefined
+          ? say`add a channel${withCommand("open", { words: ["alert", "add"] })}`
+          : toSee("the channels", "open", { words: ["alert", "list"] }),
+    },
   );
 }

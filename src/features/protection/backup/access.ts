@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import { say } from "#health/text.ts";
+import { say, withCommand } from "#health/text.ts";
 import { jsonIn } from "#ids/json.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -64,7 +64,10 @@ export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string):
   if (stored !== undefined) return stored;
   throw new MicrocephError(
     "BACKUP_PASSPHRASE_WRONG",
-    "the monitors do not have the backup target's passphrase; enter it again with `microceph backup target add NAME URL`",
+    "the monitors do not have the backup target's passphrase",
+    {
+      hint: say`to enter the passphrase again, add the target again${withCommand("open", { words: ["backup", "target", "add", "NAME", "URL"] })}`,
+    },
   );
 }
 
@@ -145,7 +148,7 @@ export async function requireSameRepository(
     "BACKUP_TARGET_UNREACHABLE",
     `${url} holds another repository than when the backup target ${name} was added`,
     {
-      hint: `Mount a disk of this target. To add this disk to the target, run \`microceph backup target add ${name} ${url}\` again.`,
+      hint: say`mount a disk of this target. To add this disk to the target, add the target again${withCommand("open", { words: ["backup", "target", "add", name, url] })}`,
     },
   );
 }

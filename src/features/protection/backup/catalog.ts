@@ -6,6 +6,7 @@ import { account } from "#features/access/users/accounts.ts";
 import { changeSchema } from "#features/storage/share-volumes/change-holds.ts";
 import { fileSystemName } from "#features/storage/share-volumes/names.ts";
 import { shareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { toSee } from "#health/text.ts";
 import { jsonIn } from "#ids/json.ts";
 import { sourceFailure, unreadableFile } from "./contract.ts";
 import type { Repository } from "./restic/repository.ts";
@@ -193,7 +194,7 @@ export function chooseBackup(
     "NOT_FOUND",
     `the repository has no backup${wanted.id ? ` ${wanted.id}` : " yet"}`,
     {
-      hint: "Run `microceph backup list` to see the backups.",
+      hint: toSee("the backups", "listBackups"),
     },
   );
 }

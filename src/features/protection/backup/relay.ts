@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { MicrocephError, reportedError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { defineJob } from "#node/define-job.ts";
@@ -38,7 +39,8 @@ export const relayJob = defineJob({
       if (!isAnswerLost(error)) throw error;
       throw new MicrocephError(
         "PEER_UNREACHABLE",
-        `${node} no longer answers. The operation continues when ${node} returns, or when another member takes over the backup target. To see the operation's state, run \`microceph backup target list\``,
+        `${node} no longer answers. The operation continues when ${node} returns, or when another member takes over the backup target`,
+        { hint: toSee("the operation's state", "open", { words: ["backup", "target", "list"] }) },
       );
     };
     for (;;) {

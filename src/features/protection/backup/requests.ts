@@ -3,10 +3,11 @@ import type { DraftOf, ResultOf } from "#api/contract/endpoint.ts";
 import { type Job, job as jobSchema } from "#api/contract/jobs.ts";
 import { notStarted } from "#api/contract/outcome.ts";
 import type { ForwardRequest } from "#api/handlers.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import type { Endpoints } from "#features/routes.ts";
 import { backupHolds } from "#features/storage/share-volumes/change-holds.ts";
 import type { SnapshotFiles } from "#features/storage/snapshots/contract.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { fieldsOf, type Json } from "#ids/json.ts";
 import { type Call, publicJobOf } from "#node/call.ts";
@@ -68,6 +69,7 @@ function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target
   const node = memberName(cluster, runner);
   throw new MicrocephError("PEER_UNREACHABLE", `the backups to ${name} run on ${node}, which is offline`, {
     data: notStarted,
+    // No button: the page restores only from a target's own node.
     hint:
       kind === "directory"
         ? `Start ${node}. To restore a share without ${node}, attach the backup disk to this member and run \`microceph backup restore SHARE --from ${url}\`.`
@@ -112,7 +114,15 @@ async function relaySecret<Name extends keyof Endpoints>(
   input: DraftOf<Endpoints[Name]>,
 ): Promise<Job<ResultOf<Endpoints[Name]>>> {
   const { peer, path, body } = forRunner(call.cluster, target, origin, requestFor(route, input));
-  const { id } = jobSchema.parse(await askMember(call.cluster, peer, { method: "POST", path, body }, call));
+  const reply = await askMember(call.cluster, peer, { method: "POST", path, body }, call).catch((cause) => {
+    // A runner that has the route names the target that it has not found.
+    if (!isMicrocephError(cause, "NOT_FOUND") || "name" in cause.data) throw cause;
+    const node = memberName(call.cluster, peer);
+    const message = `the backups to ${target.name} run on ${node}, whose version cannot make this change`;
+    const hint = say`nothing was changed. Update ${node}${withCommand("runUpdate")}, and then try again`;
+    throw new MicrocephError("UNSUPPORTED_BY_PEER", message, { cause, hint });
+  });
+  const { id } = jobSchema.parse(reply);
   return call.join(relayJob, { peer, path, body: null, started: id }) as Job<ResultOf<Endpoints[Name]>>;
 }
 
@@ -250,7 +260,7 @@ export async function startRestoreFromUrl(
   checkCredentials(location, given);
   if (call.cluster.cephView.health?.osds.total === 0) {
     throw new MicrocephError("OSD_NEEDED", "the cluster has no disks to restore to", {
-      hint: "Add disks with `microceph disk add`, and then run the command again.",
+      hint: say`add disks${withCommand("addDisk", {})}, and then {run the command|try} again`,
     });
   }
   const entered = await withSshKey(call, location, given);

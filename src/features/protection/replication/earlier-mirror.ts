@@ -1,7 +1,9 @@
 // Ceph reports "split-brain detected" for good if a new mirror meets the remains of an earlier one.
+
 import { z } from "zod";
 import { tolerate } from "#ceph/command/arguments.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say, withCommand } from "#health/text.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import { handOverMs, type ImageName, pollIntervalMs, type Rbd, specOf } from "./site-rbd.ts";
 
@@ -86,13 +88,16 @@ async function existingAt({ rbd }: MirrorSite, images: readonly ImageName[]): Pr
 function nameConflict(pool: string, site: string, images: readonly ExistingImage[]): MicrocephError {
   const specs = images.map(specOf);
   const [what, unlock] = images.every(({ isCopy }) => isCopy)
-    ? ["a copy from an earlier mirror", `run \`rbd mirror image promote --force ${specs[0]}\`, and then `]
+    ? [
+        "a copy from an earlier mirror",
+        say`${mayRun("rbd", { call: `mirror image promote --force ${specs[0]}` })}, and then `,
+      ]
     : ["an independent image", ""];
   return new MicrocephError(
     "REPLICATION_CONFLICT",
     `${specs.join(", ")} cannot be mirrored, because ${site} has ${what} with the same name, which Ceph neither continues nor replaces`,
     {
-      hint: `At ${site}, ${unlock}rename the image with \`rbd rename\`, or delete it with \`rbd rm ${specs[0]}\`.${specs.length > 1 ? " Do the same for the other images." : ""} Then run this command again. Nothing was changed.`,
+      hint: say`at ${site}, ${unlock}rename the image${withCommand("rbd", { call: "rename" })}, or delete it${withCommand("rbd", { call: `rm ${specs[0]}` })}.${specs.length > 1 ? " Do the same for the other images." : ""} Then run this command again. Nothing was changed`,
       data: { pool, images: specs },
     },
   );

@@ -1,5 +1,6 @@
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say, toSee, withCommand } from "#health/text.ts";
 import type { enableReplicationRequest } from "./contract.ts";
 import { type ConnectedClient, kernelUsers, recordedKernelClients } from "./kernel-clients.ts";
 import { namespaceOf, specOf } from "./site-rbd.ts";
@@ -82,7 +83,7 @@ export function planEnable(request: Request, facts: EnableFacts): EnablePlan {
 
   const secondary = selected.filter(({ mirroring }) => mirroring?.isPrimary === false);
   if (!isWhole && secondary.length > 0 && own.peers.length === 0) {
-    const hint = `To mirror it from here, first run \`rbd mirror image promote ${pool}/${request.image}\`.`;
+    const hint = say`to mirror it from here, first ${mayRun("rbd", { call: `mirror image promote ${pool}/${request.image}` })}`;
     throw conflict(`${pool}/${request.image} is not primary, so this site cannot send it`, pool, hint);
   }
   const notes = [
@@ -145,7 +146,7 @@ function selectImages(request: Request, { pool, images, unreadable }: SurveyedPo
   const error = unreadable.find(({ image }) => image === request.image)?.error;
   if (error !== undefined) throw conflict(`${pool}/${request.image} cannot be read: ${error}`, pool);
   throw new MicrocephError("NOT_FOUND", `there is no image ${pool}/${request.image}`, {
-    hint: `Run \`rbd ls ${pool}\` to see the images.`,
+    hint: toSee("the images", "rbd", { call: `ls ${pool}` }),
   });
 }
 
@@ -197,7 +198,7 @@ function refuseUnmirroredParents(
   throw conflict(
     `${specOf(clone)} is a clone of ${clone.parent}, which is not mirrored to ${remote}`,
     pool,
-    `Mirror ${clone.parent} first, or make the clone independent with \`rbd flatten ${specOf(clone)}\`.`,
+    say`mirror ${clone.parent} first, or make the clone independent${withCommand("rbd", { call: `flatten ${specOf(clone)}` })}`,
   );
 }
 
@@ -216,7 +217,7 @@ function refuseConversion(
     throw conflict(
       `${clone.parent} cannot leave journal mode while its clone ${specOf(clone)} is mirrored`,
       pool,
-      `Make the clone independent with \`rbd flatten ${specOf(clone)}\`, or stop mirroring the clone first.`,
+      say`make the clone independent${withCommand("rbd", { call: `flatten ${specOf(clone)}` })}, or stop mirroring the clone first`,
     );
   }
   if (specs.length === 0 || confirmed) return;

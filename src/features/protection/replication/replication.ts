@@ -5,6 +5,7 @@ import { CephProgram } from "#ceph/command/rbd.ts";
 import { whileRefused } from "#ceph/command/while-refused.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { clientRecords } from "#features/access/connect/records.ts";
+import { mayRun, say, withCommand } from "#health/text.ts";
 import type { Handler } from "#node/feature.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { isFirstTransfer } from "./assessment.ts";
@@ -185,7 +186,7 @@ async function disablePool(asker: Asker, surveyed: SurveyedPool, confirmed: bool
   if (secondary.length > 0) {
     const names = secondary.map((one) => one.image).join(", ");
     throw new MicrocephError("REPLICATION_CONFLICT", `this site is not primary for ${names}`, {
-      hint: `Disable mirroring at the other site first, which normally deletes these copies. If copies remain, or if you want to keep them, run \`rbd mirror image promote --force ${pool}/IMAGE\` for each copy. Then run this command again.`,
+      hint: say`disable mirroring at the other site first, which normally deletes these copies. If copies remain, or if you want to keep them, ${mayRun("rbd", { call: `mirror image promote --force ${pool}/IMAGE` })} for each copy. Then run this command again`,
       data: { pool },
     });
   }
@@ -285,7 +286,7 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
       "REPLICATION_CONFLICT",
       `only this site has the writes of a Linux client to ${complete.join(", ")}, and a resync would erase them`,
       {
-        hint: "Save those images with `rbd export`. Then run this command for each image of the pool, as POOL/IMAGE.",
+        hint: say`save those images${withCommand("rbd", { call: "export" })}. Then run this command for each image of the pool, as POOL/IMAGE`,
       },
     );
   }

@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { overview, say, type Text, toSee, withCommand, worded } from "#health/text.ts";
 import { longestRaiseSeconds } from "./contract.ts";
 import { percent } from "./words.ts";
 
@@ -56,19 +57,19 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   const original = activeRaise(facts)?.original ?? Number(facts.fullRatio.toFixed(6));
   const fullest = fullestOf(facts.osds);
   if (fullest === undefined) {
-    throw refusal("no running OSD has reported its usage", "Check `microceph status`, then try again.");
+    throw refusal("no running OSD has reported its usage", say`check ${overview}, then try again`);
   }
   const state = `osd.${fullest.osd} on ${fullest.host} is ${percent(fullest.fill)} full`;
   if (fullest.fill < original) {
     throw refusal(
       `no OSD is full: ${state}, which is the highest usage, and writes stop at ${percent(original)}`,
-      "You can delete data without raising the full ratio. Run `microceph capacity` to see how much can still be written.",
+      say`you can delete data without {raising the full ratio|the reserve}. ${toSee("how much can still be written", "showCapacity")}`,
     );
   }
   const needed = fullest.fill + leastRoom;
   // A repeated request only extends the raise, so that it does not creep upwards.
   if (needed <= facts.fullRatio) return { original, raised: Number(facts.fullRatio.toFixed(6)) };
-  const otherwise = `Add a disk to ${fullest.host} with \`microceph disk add\`, or remove a whole pool with \`microceph pool remove\`; both work while the cluster is full.`;
+  const otherwise = say`add a disk to ${fullest.host}${withCommand("addDisk", {})}${worded(say`, or remove a whole pool${withCommand("removePool")}; both work`, say`, which works`)} while the cluster is full`;
   if (needed > highestRatio) {
     throw refusal(`${state}; any further write could leave the OSD unable to start`, otherwise);
   }
@@ -76,7 +77,7 @@ export function planRaise(facts: RaiseFacts, confirmed: boolean): Pick<Raise, "o
   if (limit > failsafeRatio && !confirmed) {
     throw refusal(
       `${state}, so the full ratio would have to exceed ${percent(failsafeRatio)}. That would use up the space that is reserved for the OSD's database; an OSD that runs out of space might not start again`,
-      `${otherwise} To accept the risk, stop all programs that write and run this command again with --yes-i-really-mean-it.`,
+      say`${otherwise}{. To accept the risk, stop all programs that write and run this command again with --yes-i-really-mean-it|}`,
     );
   }
   return { original, raised: Math.min(limit, Math.ceil((fullest.fill + usualRoom) * 1000) / 1000) };
@@ -107,6 +108,6 @@ export function planRestoration(facts: RaiseFacts, now: number): Restoration {
   };
 }
 
-function refusal(reason: string, hint: string): MicrocephError {
+function refusal(reason: string, hint: Text): MicrocephError {
   return new MicrocephError("FULL_RATIO_REFUSED", `the full ratio was not raised: ${reason}`, { hint });
 }

@@ -19,6 +19,7 @@ import {
   placedDisks,
 } from "#features/storage/pools/default-class.ts";
 import { fittingRises, type Rise, riseChanges } from "#features/storage/pools/fitting-copies.ts";
+import { say, withCommand } from "#health/text.ts";
 import { daemonsOf, hostNames, type LiveFacts } from "./assessment.ts";
 import type { CapacityPlan } from "./contract.ts";
 import { benefitOf } from "./disk-benefit.ts";
@@ -187,7 +188,7 @@ function checkPredictable({ snapshot, hasUsage }: Reading, disks: readonly Added
       "NOT_READY",
       "the cluster has no disks yet, so the gain from a new disk cannot be estimated",
       {
-        hint: "Add the first disk with `microceph disk add PATH`.",
+        hint: say`add the first disk${withCommand("addDisk", {})}`,
       },
     );
   }

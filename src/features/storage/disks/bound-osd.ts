@@ -1,8 +1,10 @@
 // A replacement gives the number of an OSD to a new OSD, so a job that resumes later must not rely on the number.
+
 import { z } from "zod";
 import type { OsdDumpEntry } from "#ceph/command/commands.ts";
 import { purgedOsds } from "#control/purged-osds.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 
 /** The UUIDs that members had published for the number when the request was accepted. Earlier versions stored none. */
@@ -26,7 +28,7 @@ export function confirmOsd({ id, uuid, destroyed }: OsdDumpEntry, uuids: readonl
     "DISK_CHANGED",
     `osd.${id} was kept, because it has got another disk since this job was requested`,
     {
-      hint: "Check the OSD with `microceph disk list`, and run the command again if you still need it.",
+      hint: say`check the {OSD|disk}${withCommand("listDisks")}, and {run the command|try} again if you still need it`,
       data: { osd: id },
     },
   );

@@ -10,6 +10,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { checkClassPlan, estimateClassChange } from "#features/storage/pools/class-estimate.ts";
 import type { ClassPlan } from "#features/storage/pools/contract.ts";
 import type { StorageCluster } from "#features/storage/pools/new-storage.ts";
+import { toSee } from "#health/text.ts";
 import { defineJob } from "#node/define-job.ts";
 import { diskClassRequest, diskEndpoints } from "./contract.ts";
 
@@ -29,7 +30,7 @@ export function diskClassEdits(
   const missing = osds.find((osd) => !crush.devices.some(({ id }) => id === osd));
   if (missing !== undefined) {
     throw new MicrocephError("NOT_FOUND", `there is no osd.${missing}`, {
-      hint: "Run `microceph disk list` to see the OSDs.",
+      hint: toSee("the disks", "listDisks"),
     });
   }
   const changed = crush.devices.filter(({ id, deviceClass }) => osds.includes(id) && deviceClass !== to);

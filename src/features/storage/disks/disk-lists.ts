@@ -120,6 +120,7 @@ export function diskListText(list: DiskList): string {
   ]);
   const troubled = list.ConfiguredDisks.flatMap(
     ({ osd, location, state, reason, logLines = [], awaitsZone }) => {
+      // No button: the page cannot set a zone.
       const waits = `stores no data until its node is in a zone; run: microceph cluster zone set ${shellWord(location)} ZONE --yes`;
       const reasons = [
         ...(reason === undefined ? [] : [reason]),

@@ -43,6 +43,7 @@ export async function planHostPlace(
   const [domain] = hostGroupTypes(snapshot, defaultRule);
   const name = shellWord(memberById(cluster, cluster.self)?.name ?? host);
   const usesZones = domain === undefined || domain === "rack";
+  // No button: the page cannot set a zone.
   const command = usesZones
     ? `microceph cluster zone set ${name} ${zone ?? "ZONE"} --yes`
     : `ceph osd crush move ${host} ${domain}=NAME`;

@@ -1,5 +1,6 @@
 import type { Session } from "#cli/session.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 
 /** The API of the node that has an OSD, or of `target`. Throws NOT_FOUND. */
 export async function osdClient(
@@ -14,6 +15,6 @@ export async function osdClient(
 
 export function noSuchOsd(osd: number): MicrocephError {
   return new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
-    hint: "Run `microceph disk list` to see the OSDs.",
+    hint: toSee("the disks", "listDisks"),
   });
 }

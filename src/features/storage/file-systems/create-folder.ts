@@ -4,6 +4,7 @@ import { isRefusal } from "#ceph/command/arguments.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 
 /** The manager mounts the file system for it, and waits for a metadata server. */
 const callMs = 120_000;
@@ -21,7 +22,7 @@ export async function createFolder(
       (error: unknown) => {
         if (!isRefusal(error, "ENOENT")) throw error;
         throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, {
-          hint: "Run `microceph fs list` to see the file systems.",
+          hint: toSee("the file systems", "listFileSystems"),
         });
       },
     ),

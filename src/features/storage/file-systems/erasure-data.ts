@@ -3,6 +3,7 @@ import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts"
 import type { CephPaths } from "#ceph/config/ceph-paths.ts";
 import { addDataPool } from "#control/monitors/file-systems.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { overview, say } from "#health/text.ts";
 import { retryWhile } from "#process/wait-until.ts";
 
 /** The tag of an erasure-coded pool that the file system's root directory has been pointed at. */
@@ -59,7 +60,7 @@ export async function directNewFiles(
       "MDS_NEEDED",
       `the file system ${layout.fs} exists, but new files are not erasure-coded yet, because the file system could not be mounted: ${messageOf(error)}`,
       {
-        hint: "Check `microceph status` for a running metadata server, and then run the same command again.",
+        hint: say`check ${overview} for a {running metadata server|problem}, and then {run the same command|try} again`,
       },
     );
   }

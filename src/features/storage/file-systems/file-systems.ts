@@ -19,6 +19,7 @@ import {
   usageOf,
 } from "#features/storage/pools/pools.ts";
 import type { StorageLayout } from "#features/storage/pools/storage-layout.ts";
+import { mayRun, say, toSee } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { defineJob } from "#node/define-job.ts";
 import { expectedRoles } from "#node/member/expected-roles.ts";
@@ -223,7 +224,7 @@ export async function checkFileSystemRemoval(
   const one = all.find((each) => each.name === name);
   if (one === undefined) {
     throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, {
-      hint: "Run `microceph fs list` to see the file systems.",
+      hint: toSee("the file systems", "listFileSystems"),
       data: { name },
     });
   }
@@ -250,7 +251,7 @@ function refuseSharedPools(fileSystem: string, pools: readonly Pool[]): void {
       "POOL_NEEDED",
       `removing the file system ${fileSystem} would delete the pool ${name}, which is also used by ${other}`,
       {
-        hint: `If the pool holds no ${other} data that you need, run \`ceph osd pool application disable ${shellWord(name)} ${shellWord(other)} --yes-i-really-mean-it\`, and then try again.`,
+        hint: say`if the pool holds no ${other} data that you need, ${mayRun("ceph", { calls: [`osd pool application disable ${shellWord(name)} ${shellWord(other)} --yes-i-really-mean-it`] })}, and then try again`,
       },
     );
   }

@@ -11,6 +11,7 @@ import { twoHostRule } from "#ceph/plan/failure-domain.ts";
 import { inClass, type RuleShape, ruleName, ruleShape } from "#ceph/plan/rule-names.ts";
 import { ourRoot } from "#ceph/plan/topology.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import { defineJob } from "#node/define-job.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { checkClassPlan, estimateClassChange } from "./class-estimate.ts";
@@ -89,7 +90,7 @@ function shapeOf(snapshot: PlacementSnapshot, pool: PoolFacts): Omit<RuleShape, 
     "RULE_NOT_OURS",
     `pool ${pool.name} has the custom CRUSH rule ${pool.rule}, so it is not moved`,
     {
-      hint: "Give the pool another rule with `ceph osd pool set POOL crush_rule RULE`.",
+      hint: say`give the pool another rule${withCommand("ceph", { calls: ["osd pool set POOL crush_rule RULE"] })}`,
     },
   );
 }

@@ -4,6 +4,7 @@ import type { AdminPaths } from "#ceph/command/admin-task.ts";
 import type { Pool } from "#ceph/command/commands.ts";
 import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { joined, mention, say, type Text, withCommand } from "#health/text.ts";
 import { shortList } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { pathsOf } from "#node/runtime-of.ts";
@@ -92,7 +93,7 @@ export function judgeImageLinks(
       "POOL_NEEDED",
       `${subject} holds images that clients have mapped or open: ${shortList(images, mostNames)}`,
       {
-        hint: `Stop the virtual machines that use these images, or unmap the images with \`rbd unmap\`. Ceph needs 30 seconds to notice that a client has crashed. To delete the images while they are in use, add --force.${alsoSkips}`,
+        hint: say`stop the virtual machines that use these images, or unmap the images${withCommand("rbd", { call: "unmap" })}. Ceph needs 30 seconds to notice that a client has crashed. To delete the images while they are in use, add --force.${alsoSkips}`,
         data: { images: open },
       },
     );
@@ -118,17 +119,21 @@ function refuseDestruction(subject: string, doomed: readonly Pool[], images: Ima
     const reason = storesData(image) ? "stores its data there" : "clone";
     return `${image.name} (${reason}${image.inTrash ? ", in the trash" : ""})`;
   });
+  const rbd = (call: string): Text => mention("rbd", { call });
   const remedies = [
     dependents.some(isClone) &&
-      "Make each clone independent with `rbd flatten IMAGE`. If a clone is still listed after that, remove its earlier snapshots, or finish its `rbd migration`.",
+      say`make each clone independent with ${rbd("flatten IMAGE")}. If a clone is still listed after that, remove its earlier snapshots, or finish its ${rbd("migration")}.`,
     dependents.some(storesData) &&
-      "Move the data of an image to another pool with `rbd migration prepare --data-pool POOL IMAGE`, `rbd migration execute IMAGE` and `rbd migration commit IMAGE`.",
+      say`move the data of an image to another pool with ${rbd("migration prepare --data-pool POOL IMAGE")}, ${rbd("migration execute IMAGE")} and ${rbd("migration commit IMAGE")}.`,
     dependents.some(({ inTrash }) => inTrash) &&
-      "Restore an image from the trash with `rbd trash restore`, or delete it with `rbd trash rm`.",
+      say`restore an image from the trash with ${rbd("trash restore")}, or delete it with ${rbd("trash rm")}.`,
   ];
   throw new MicrocephError(
     "POOL_NEEDED",
     `removing ${subject} would destroy images in other pools: ${shortList(titles, mostNames)}`,
-    { hint: remedies.filter(Boolean).join(" "), data: { images: dependents.map(({ name }) => name) } },
+    {
+      hint: joined(remedies.filter((one) => one !== false)),
+      data: { images: dependents.map(({ name }) => name) },
+    },
   );
 }

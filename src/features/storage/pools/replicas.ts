@@ -118,6 +118,7 @@ export async function previewReplicas(
     ...losses,
     ...(leavesLayout
       ? [
+          // No button: the page cannot convert pools.
           "new pools would no longer keep two copies on each host; `microceph pool convert` restores that layout",
         ]
       : []),

@@ -279,6 +279,7 @@ function checkAutoscaler(
   const [largest] = classesBySpace(disks);
   const custom = snapshot.pools.filter((pool) => names.includes(pool.name) && !followsDefault(pool.rule));
   const command = [
+    // No button: only commands have --class.
     "microceph pool set-class",
     ...custom.map(({ name }) => name),
     `--default --class ${largest}`,
@@ -300,6 +301,7 @@ function noSuchDisks(deviceClass: string, disks: readonly PlacedDisk[]): Microce
   const present = classesBySpace(disks).flatMap((name) => name ?? []);
   const instead = present.length === 0 ? "" : `Use \`--class ${present.join("` or `--class ")}\`. `;
   return new MicrocephError("OSD_NEEDED", `the cluster has no ${deviceClass} disks`, {
+    // No button: only commands have --class.
     hint: `${instead}If a disk has the wrong class, correct it with \`microceph disk set-class\`. Nothing was created.`,
   });
 }

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { type MountAccess, mountedCommand, mountFailure } from "#ceph/command/cephfs-mount.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { toSee } from "#health/text.ts";
 import { type PythonTask, runPythonTask, type TaskRefusal } from "#python/task.ts";
 import type { WritableBytes } from "./restoring/restore-space.ts";
 import type { FileSource, SnapshotNode } from "./sources.ts";
@@ -97,11 +97,11 @@ export function taskError(
   task: FileTask,
 ): MicrocephError {
   if (code !== "NOT_FOUND" || !("path" in task)) return new MicrocephError(code, message);
-  const name = shellWord(targetText(target));
+  const name = targetText(target);
   const hint =
     cause === "no-snapshot"
-      ? `Run \`microceph snapshot list ${name}\` to see the snapshots.`
-      : `Run \`microceph snapshot files ${name} ${shellWord(task.snapshot)}\` to see what the snapshot contains.`;
+      ? toSee("the snapshots", "listSnapshots", { name })
+      : toSee("what the snapshot contains", "open", { words: ["snapshot", "files", name, task.snapshot] });
   return new MicrocephError(code, message, { hint });
 }
 

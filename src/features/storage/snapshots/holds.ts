@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { storedShareId } from "#features/storage/share-volumes/share-schema.ts";
+import { inTerminal, mayRun, say } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
@@ -64,7 +65,7 @@ export function refuseSecondRestore(cluster: KnowsHolds, target: Target, ownId?:
   if (!holdsOn(cluster, target).some((hold) => hold.id !== ownId && hold.inPlace && isRunning(cluster, hold)))
     return;
   throw new MicrocephError("RESTORE_REFUSED", `${targetTitle(target)} is already being restored in place`, {
-    hint: "Wait until that restore has ended. To see its progress, run `microceph jobs list` on the member that runs the restore.",
+    hint: say`wait until that restore has ended${inTerminal(say`. To see its progress, ${mayRun("showJobs")} on the member that runs the restore`)}`,
   });
 }
 

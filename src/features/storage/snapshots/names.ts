@@ -18,10 +18,7 @@ export function originOf(name: string): Origin {
 /** Any snapshot that may exist, including one that was created with Ceph's own tools. */
 export const snapshotName = z
   .string()
-  .regex(
-    /^[^\s/@\p{C}._-][^/@\p{C}]{0,239}$/u,
-    "is not the name of a snapshot; see `microceph snapshot list`",
-  );
+  .regex(/^[^\s/@\p{C}._-][^/@\p{C}]{0,239}$/u, "is not the name of a snapshot");
 
 export const newSnapshotName = z
   .string()

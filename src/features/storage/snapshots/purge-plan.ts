@@ -9,6 +9,7 @@ import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import { fewShares, readSnapshotNames } from "#features/storage/share-volumes/readings.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import { mayRun, say, withCommand } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { PurgePlan } from "./contract.ts";
 import { holdsOn, type KnowsHolds } from "./holds.ts";
@@ -151,7 +152,9 @@ export async function refuseOverfullOsd(
   throw new MicrocephError(
     "CEPH_REFUSED",
     `no snapshot was deleted, because osd.${fullest.osd} on ${fullest.host} is ${percent(fullest.fill)} full, which leaves no space even to record a deletion`,
-    { hint: `Add a disk to ${fullest.host}, or run \`microceph capacity raise-full-ratio\` first.` },
+    {
+      hint: say`add a disk to ${fullest.host}${withCommand("addDisk", {})}, or ${mayRun("useReserve")} first`,
+    },
   );
 }
 
@@ -165,6 +168,7 @@ export function refuseUnconfirmedPurge(plan: PurgePlan): void {
     {
       hint: [
         ...purgeWarnings(plan),
+        // No button: the page always confirms a purge.
         `To delete the snapshots, run: microceph snapshot purge ${targets} --yes-i-really-mean-it`,
       ].join(" "),
       data: plan,

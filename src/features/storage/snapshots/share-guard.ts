@@ -21,6 +21,7 @@ export async function refuseSnapshotsInUse(
     "SNAPSHOT_IN_USE",
     `a ${restore === undefined ? "backup" : "restore"} is reading the snapshot ${used} of the share ${share.name}`,
     {
+      // No button: the page cannot force the removal of a snapshot.
       hint: "Wait until that operation has ended. If an interrupted backup has left the snapshot behind, remove the snapshot with `microceph snapshot remove SHARE SNAPSHOT --force`.",
     },
   );

@@ -4,7 +4,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import { updatePreviousVersions } from "#features/storage/share-volumes/previous-versions.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { shellWord } from "#ids/shell-word.ts";
+import { inTerminal, mayRun, say, toSee } from "#health/text.ts";
 import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { localTimeText } from "#process/time-zone.ts";
@@ -59,7 +59,7 @@ export async function requireSnapshot(
   const names = await snapshotStore(node, source).names(signal);
   if (names.includes(name)) return names;
   throw new MicrocephError("NOT_FOUND", `${targetTitle(source.target)} has no snapshot ${name}`, {
-    hint: `Run \`microceph snapshot list ${shellWord(targetText(source.target))}\` to see its snapshots.`,
+    hint: toSee("its snapshots", "listSnapshots", { name: targetText(source.target) }),
   });
 }
 
@@ -111,7 +111,7 @@ export async function removeSnapshot(
   const names = await requireSnapshot(node, source, name, signal);
   if (holdsOn(cluster, target).some((hold) => hold.snapshots.includes(name) && isRunning(cluster, hold))) {
     throw new MicrocephError("SNAPSHOT_IN_USE", `a running restore needs the snapshot ${name}`, {
-      hint: "Wait until the restore has ended. To see its progress, run `microceph jobs list` on the member that runs the restore.",
+      hint: say`wait until the restore has ended${inTerminal(say`. To see its progress, ${mayRun("showJobs")} on the member that runs the restore`)}`,
     });
   }
   if (originOf(name) === "backup" && !force) {

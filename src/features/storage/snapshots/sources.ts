@@ -11,6 +11,7 @@ import { type FileNaming, fileNamingOf } from "#features/storage/share-volumes/f
 import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { fileOwnerId, idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
+import { say, toSee } from "#health/text.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { shareTarget } from "./share-targets.ts";
 import { poolOf, type Target, targetTitle } from "./target.ts";
@@ -102,18 +103,17 @@ export async function resolveSource(
   if (target.kind === "share") {
     const share = shareWithId(cluster.document.view().services, idOfShare(target));
     if (share !== undefined) return shareSource(share);
-    const hint =
-      "Run `microceph share list` to see the shares. Write a file system as fs:NAME, and an image as image:POOL/NAME.";
+    const hint = say`${toSee("the shares", "open", { words: ["share", "list"] })}{. Write a file system as fs:NAME, and an image as image:POOL/NAME|}`;
     throw new MicrocephError("NOT_FOUND", `there is no share ${name}`, { hint });
   }
   if (target.kind === "fs") {
     if (await hasFileSystem(node, name, signal)) return fileSystemSource(name);
-    const hint = "Run `microceph fs list` to see the file systems.";
+    const hint = toSee("the file systems", "listFileSystems");
     throw new MicrocephError("NOT_FOUND", `there is no file system ${name}`, { hint });
   }
   const { pool } = target;
   if (await hasImage(node, `${pool}/${name}`, signal)) return { kind: "image", target, pool, name };
-  const hint = "Run `microceph image list` to see the images.";
+  const hint = toSee("the images", "open", { words: ["image", "list"] });
   throw new MicrocephError("NOT_FOUND", `there is no image ${pool}/${name}`, { hint });
 }
 

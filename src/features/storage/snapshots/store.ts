@@ -8,6 +8,7 @@ import {
   removeSubvolumeSnapshot,
   subvolumeSnapshots,
 } from "#features/storage/share-volumes/subvolumes.ts";
+import { mayRun, say, withCommand } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { runFileTask } from "./file-task.ts";
 import {
@@ -116,7 +117,7 @@ function imageStore(node: SnapshotNode, { pool, name: image, target }: ImageSour
           "SNAPSHOT_IN_USE",
           `the snapshot ${name} of ${targetTitle(target)} is protected`,
           {
-            hint: `List the snapshot's clones with \`rbd children --all ${shellWord(`${pool}/${image}@${name}`)}\`. Flatten them with \`rbd flatten\`, and then run \`rbd snap unprotect\`.`,
+            hint: say`list the snapshot's clones${withCommand("rbd", { call: `children --all ${shellWord(`${pool}/${image}@${name}`)}` })}. Flatten them${withCommand("rbd", { call: "flatten" })}, and then ${mayRun("rbd", { call: "snap unprotect" })}`,
           },
         );
       });

@@ -11,8 +11,9 @@ import { Shown } from "../../kit/feedback.tsx";
 import { Check, Choice } from "../../kit/form.tsx";
 import { ConfirmDialog } from "../../kit/form-dialog.tsx";
 import { Lines, Notice, Prose } from "../../kit/layout.tsx";
+import { RefusalText } from "../../kit/refusal-text.tsx";
+import { Refusal } from "../../model/refusal.ts";
 import { planPhases } from "../../model/rollout.ts";
-import { labelled } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 
 type Reboot = UpdateRequest["reboot"];
@@ -149,13 +150,16 @@ interface StepsProps {
 }
 
 function Steps({
-  plan: { steps, absent, downtime, delays = [], warnings = [], refusal },
+  plan: { steps, absent, downtime, delays = [], warnings = [], refusal, refused },
   isRebootConditional,
 }: StepsProps): VNode {
   if (refusal !== null) {
     return (
       <Notice tone="error">
-        <Prose text={labelled("Not possible", refusal)} />
+        <RefusalText
+          refusal={Refusal.reported(refused ?? { code: "USAGE", message: refusal })}
+          label="Not possible"
+        />
       </Notice>
     );
   }

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { type DeviceRecord, type SmartValues, smartValues } from "#ceph/daemons/osd/osd-device-records.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkOverview, say } from "#health/text.ts";
 import type { LocalStore } from "#state/store/local-store.ts";
 import { valuesOf } from "./signs.ts";
 
@@ -30,7 +31,7 @@ export function acceptValues(
       "NOT_FOUND",
       `this node has no disk with the serial number ${serial} and SMART values to accept`,
       {
-        hint: "Run `microceph status` to see the failing disks. I/O errors and a failed health test cannot be accepted.",
+        hint: say`${checkOverview} to see the failing disks. I/O errors and a failed health test cannot be accepted`,
       },
     );
   }

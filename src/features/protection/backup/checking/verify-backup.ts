@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say, worded } from "#health/text.ts";
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "../catalog.ts";
 import type { VerifyResult } from "../contract.ts";
 import type { Repository } from "../restic/repository.ts";
@@ -95,7 +96,7 @@ export async function verifyBackup({
     throw new MicrocephError(error.code, error.message, {
       cause: error,
       data: { ...error.data, wasDownloading: true },
-      hint: "The backup could not be checked, and no damage was found. Remove the cause, and run `microceph backup verify` again.",
+      hint: say`the backup could not be checked, and no damage was found. Remove the cause, and ${worded(mayRun("open", { words: ["backup", "verify"] }), say`check the backup`)} again`,
     });
   }
 }

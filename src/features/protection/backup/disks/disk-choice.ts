@@ -3,6 +3,7 @@ import { findDevice } from "#ceph/disks/device-guard.ts";
 import { type BlockDevice, listBlockDevices } from "#ceph/disks/inventory.ts";
 import { backupLabel } from "#ceph/disks/signature.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mention, say, worded } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import { diskGuardOf } from "#node/runtime-of.ts";
 import type { BackupDisk } from "../contract.ts";
@@ -57,7 +58,7 @@ export async function examineDisk(
   if (listed === undefined || !(isOurs || listed.available || listed.wipeable)) {
     const reasons = listed?.reasons.join("; ") ?? "is not a whole disk";
     throw new MicrocephError("DISK_IN_USE", `${path} cannot be used: ${reasons}`, {
-      hint: "Choose a disk that `microceph disk list` shows, or mount the device yourself and specify a directory on it.",
+      hint: say`choose a disk that ${worded(mention("listDisks"), say`the list`)} shows, or mount the device yourself and specify a directory on it`,
     });
   }
   const contents = await contentsOf(disk, devices);

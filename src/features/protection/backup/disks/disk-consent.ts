@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mayRun, say, withCommand, worded } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import type { BackupDisk, BackupDiskRequest } from "../contract.ts";
 
@@ -13,7 +14,7 @@ export function needsFormatting(
   const described = `${device} (${[model, formatBytes(bytes)].filter(Boolean).join(", ")}) ${contents}`;
   if (!erasable) {
     throw new MicrocephError("DISK_IN_USE", `${described}, so it cannot be erased`, {
-      hint: "To keep the disk's contents, omit --wipe. To erase the disk, first run `microceph backup target remove NAME`, with --disk if the target has other disks.",
+      hint: say`to keep the disk's contents, {omit --wipe|do not erase it}. To erase the disk, first ${worded(say`${mayRun("open", { words: ["backup", "target", "remove", "NAME"] })}, with --disk if the target has other disks`, say`remove it from its backup target${withCommand("listBackups")}`)}`,
     });
   }
   if (wipe && confirmedId === id) return true;

@@ -9,6 +9,7 @@ import { mountsIn } from "#ceph/disks/mounts.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { exists } from "#files/exists.ts";
 import { ifPresent } from "#files/if-present.ts";
+import { say, withCommand } from "#health/text.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { runProgram } from "#process/run-program.ts";
@@ -123,7 +124,7 @@ function unreachable(uuid: string, node: string, reason: string): MicrocephError
     "BACKUP_TARGET_UNREACHABLE",
     `cannot use the backup disk at ${mountPointOf(uuid)} on ${node}: ${reason}`,
     {
-      hint: `Connect the disk to ${node}. To use another disk, run \`microceph backup target add NAME DEVICE\`.`,
+      hint: say`connect the disk to ${node}. To use another disk, add it to the target${withCommand("open", { words: ["backup", "target", "add", "NAME", "DEVICE"] })}`,
     },
   );
 }

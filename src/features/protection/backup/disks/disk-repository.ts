@@ -6,6 +6,7 @@ import { listBlockDevices } from "#ceph/disks/inventory.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { exists } from "#files/exists.ts";
 import { ignoring } from "#files/if-present.ts";
+import { say, toSee } from "#health/text.ts";
 import { contentsOf } from "./disk-contents.ts";
 import { mountPointOf, withDiskMounted } from "./disk-mounts.ts";
 
@@ -43,7 +44,7 @@ export async function repositoryUrlOf(text: string, node: string): Promise<strin
   const { fileSystem } = await contentsOf(await findDevice(text, devices), devices);
   if (fileSystem === null) {
     throw new MicrocephError("NOT_FOUND", `${text} on ${node} has no file system that can hold backups`, {
-      hint: "Run `microceph disk list` to see the disks. If the disk is encrypted, mount it yourself, and specify the directory with the backups.",
+      hint: say`${toSee("the disks", "listDisks")}. If the disk is encrypted, mount it yourself, and specify the directory with the backups`,
     });
   }
   const url = mountPointOf(fileSystem.uuid);

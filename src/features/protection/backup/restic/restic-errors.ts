@@ -1,4 +1,5 @@
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 import { type Fault, fault as faultSchema } from "../contract.ts";
 import type { FaultKind } from "../targets/fault-advice.ts";
 import { deletionDenied, outages, type Refusal, refusals } from "./refusals.ts";
@@ -198,7 +199,7 @@ export function resticFailure(
       "restic was killed, probably because this member ran out of memory",
       {
         ...options,
-        hint: "Run `microceph memory` to see how this member's memory is divided.",
+        hint: toSee("how this member's memory is divided", "showMemory"),
       },
     );
   }

@@ -11,6 +11,7 @@ import {
 } from "#features/storage/snapshots/restoring/restore-space.ts";
 import type { FileOwner } from "#features/storage/snapshots/sources.ts";
 import type { Target } from "#features/storage/snapshots/target.ts";
+import { clause } from "#health/text.ts";
 import type { Json } from "#ids/json.ts";
 import type { RunOptions } from "../restic/repository.ts";
 import { recordingLoss, storedRequest } from "./restore-damage.ts";
@@ -46,7 +47,7 @@ export function sharesIn({ kind }: Target): string | null {
 /** Only the message of a source's error reaches the user, so it contains the remedies. */
 export function shortageError(lack: Shortage, target: Target, pendingBinSeconds?: number): MicrocephError {
   const remedies = [
-    shortageRemedy(lack, target, pendingBinSeconds),
+    clause(shortageRemedy(lack, target, pendingBinSeconds)),
     ...(target.kind === "image" || lack.limit === "unknown" ? [] : ["restore a part with --path"]),
     ...(target.kind === "share" && lack.limit === "quota" ? ["restore to a new share with --as"] : []),
   ];

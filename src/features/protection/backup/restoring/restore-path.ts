@@ -77,6 +77,7 @@ export async function copyWithPath(
   const hint = [
     ...(id === undefined ? [] : ["To use the newest backup that has the path, leave out --backup."]),
     ...others.map((disk) => `The backup disk ${disk.id} was not searched.`),
+    // No button: a restore's result has only the message of a source's error.
     definition.kind === "bucket"
       ? "--path takes one object's whole key. For several objects, restore the whole bucket with --as."
       : `To search the recycle bin, the snapshots and all connected backup disks for this name, run \`microceph find ${shellWord(basename(path).replace(/^-/, "*"))} ${shellWord(source)}\`.`,

@@ -4,6 +4,7 @@ import { bucketName } from "#features/access/s3/bucket-name.ts";
 import { fileSystemRequest } from "#features/storage/file-systems/contract.ts";
 import { shareName } from "#features/storage/share-volumes/names.ts";
 import { rbdName } from "#features/storage/snapshots/target.ts";
+import { say, toSee, worded } from "#health/text.ts";
 import { type Catalog, type Entry, matches } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
 
@@ -75,11 +76,12 @@ export function selectEntries(
       similar.length > 0
         ? `Did you mean ${similar.join(" or ")}? A name without a kind stands for a share.`
         : "Name a source as share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME.";
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `the backup does not contain ${unknown}; \`microceph backup list --backup ID\` shows what it contains`,
-      { hint },
-    );
+    throw new MicrocephError("NOT_FOUND", `the backup does not contain ${unknown}`, {
+      hint: worded(
+        say`${hint} ${toSee("what the backup contains", "open", { words: ["backup", "list", "--backup", "ID"] })}`,
+        say`choose another backup`,
+      ),
+    });
   }
   // A deleted source comes back only if it is named exactly.
   const isWanted = ({ source, removed, definition }: Entry): boolean =>

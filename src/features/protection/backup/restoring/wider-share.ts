@@ -28,6 +28,7 @@ export function widerShareError(
     nfsGain(saved, share),
   ].filter((gain) => gain !== null);
   if (gains.length === 0) return undefined;
+  // No button: a restore's result has only the message of a source's error.
   const change = gains.every(({ options }) => options !== null)
     ? `, or run \`microceph share set ${shellWord(share.name)} ${gains.flatMap(({ options }) => options).join(" ")}\` and repeat the restore`
     : "";

@@ -40,6 +40,7 @@ export function copiesToForget(
     if (found.length > 0) return found.map(sourceIdOf);
     throw new MicrocephError(
       "NOT_FOUND",
+      // No button: only a command forgets a source.
       `this cluster's backups have no deleted or excluded source that matches ${pattern}. To see the sources, run \`microceph backup list --backup ID\``,
     );
   });

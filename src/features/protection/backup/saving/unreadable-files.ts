@@ -92,6 +92,7 @@ export function withoutFileNames(
   { failures, entries }: Pick<Catalog, "failures" | "entries">,
   backup: string,
 ): SourceFailure[] {
+  // No button: a backup's result has only one text for each source.
   const error = `some files could not be read, which \`microceph backup list --backup ${backup}\` names`;
   return failures.map((one) => {
     if (!one.names_files) return one;

@@ -166,7 +166,7 @@ function readSettings(): Record<string, string> {
 function explainTimeout(error: unknown): never {
   if (!isMicrocephError(error, "PROGRAM_FAILED") || !/\[errno 110\]|\(110\) /.test(error.message))
     throw error;
-  const text = "Ceph did not return the image's data in time. Run `microceph status` to see the cause";
+  const text = "Ceph did not return the image's data in time. The cluster's status shows the cause";
   throw new MicrocephError("BACKUP_INCOMPLETE", text, { cause: error });
 }
 

@@ -144,7 +144,7 @@ export function unlessHalfRestored(
       if (holdsOn(cluster, target).some(({ inPlace, path }) => inPlace && path === ""))
         throw new MicrocephError(
           "BACKUP_INCOMPLETE",
-          "a restore from a snapshot is unfinished; wait for its end, or repeat it with `microceph snapshot restore`",
+          "a restore from a snapshot is unfinished; wait for its end, or repeat that restore",
         );
       return source.save(saving);
     },

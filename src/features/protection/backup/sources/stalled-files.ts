@@ -44,7 +44,7 @@ export async function unlessStalled(
     checkedPosition = position;
     stalledChecks = outage === null ? 0 : stalledChecks + 1;
     if (stalledChecks < checksPerDelay) return;
-    const text = `nothing could be read for ${durationInWords(delayMs)}, and the file system ${files.fs} ${outage}. Run \`microceph status\` to see the cause`;
+    const text = `nothing could be read for ${durationInWords(delayMs)}, and the file system ${files.fs} ${outage}. The cluster's status shows the cause`;
     stop.abort(new MicrocephError("BACKUP_INCOMPLETE", text));
   };
   // Any error: a check without an answer counts neither as an outage nor as its end.

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { shortestPassphrase } from "#features/protection/state-backup/sealed-file.ts";
+import { inTerminal, mayRun, recommend, say } from "#health/text.ts";
 import { isMisread, misreadRule, typedAndNormalised } from "#ids/misread-text.ts";
 import { secretFormatOf } from "#ids/secret-formats.ts";
 import type { Call } from "#node/call.ts";
@@ -37,7 +38,7 @@ export function checkNewPassphrase(given: string): string {
   const format = secretFormatOf(passphrase);
   if (format === undefined) return passphrase;
   throw new MicrocephError("USAGE", `the passphrase is the first line of ${format}`, {
-    hint: "Nothing was changed. Choose another passphrase. If a backup target already has this passphrase, replace it with: microceph backup target set-passphrase NAME",
+    hint: say`nothing was changed. Choose another passphrase${inTerminal(say`. If a backup target already has this passphrase, replace it with${recommend("setBackupPassphrase", { name: "NAME" })}`)}`,
   });
 }
 
@@ -55,7 +56,7 @@ export interface PassphraseWork {
  * Adds a key for the new passphrase, stores that passphrase, and only then removes the old keys. After a crash at any
  * point, the stored passphrase opens the repository, and the stored credentials list every key that is left to remove.
  */
-export async function replacePassphrase({
+export async function setBackupPassphrase({
   secrets,
   passphrase,
   store,
@@ -163,7 +164,7 @@ export async function testPassphrase(work: DiskWork, name: string, typed: string
     "BACKUP_PASSPHRASE_WRONG",
     `this is not the passphrase of the backup target ${name}`,
     {
-      hint: `Check what you have typed. If your copy is wrong, set a new passphrase now, while the cluster can still open the backups: run \`microceph backup target set-passphrase ${name}\` on a node.`,
+      hint: say`check what you have typed. If your copy is wrong, set a new passphrase now, while the cluster can still open the backups: ${mayRun("replacePassphrase", { name })} on a node`,
     },
   );
 }

@@ -3,6 +3,7 @@ import { type Shape, time } from "#api/contract/shape.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { isBackupDiskFault } from "#health/stored-sentences.ts";
+import { toSee } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
@@ -299,7 +300,7 @@ export function targetNamed(cluster: ReadsDocument, name: string, id?: string): 
   );
   if (found !== undefined) return found;
   throw new MicrocephError("NOT_FOUND", `there is no backup target ${name}`, {
-    hint: "Run `microceph backup target list` to see the targets.",
+    hint: toSee("the targets", "open", { words: ["backup", "target", "list"] }),
     data: { name },
   });
 }

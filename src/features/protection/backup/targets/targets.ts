@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { type MaybeUnchanged, unchangedIf } from "#api/contract/outcome.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { say, toSee, withCommand } from "#health/text.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Call } from "#node/call.ts";
 import { isAlive, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
@@ -121,7 +122,7 @@ export function sameTarget(cluster: KnowsMembers, name: string, { kind, url }: L
     "NAME_TAKEN",
     `the backup target ${existing.name} already uses ${existing.url}${place}`,
     {
-      hint: `Choose another name or location, or run \`microceph backup target remove ${existing.name}\` first.`,
+      hint: say`choose another name or location, or first remove that target${withCommand("removeBackupTarget", { name: existing.name })}`,
     },
   );
 }
@@ -305,12 +306,12 @@ export async function removeDisk(
   const successor = disksOf(target).find((one) => one.id !== id);
   if (disk === undefined) {
     throw new MicrocephError("NOT_FOUND", `the backup target ${name} has no disk ${id}`, {
-      hint: `Run \`microceph backup target show ${name}\` to see its disks.`,
+      hint: toSee("its disks", "open", { words: ["backup", "target", "show", name] }),
     });
   }
   if (successor === undefined) {
     throw new MicrocephError("USAGE", `${id} is the only disk of the backup target ${name}`, {
-      hint: `To remove the whole target, run \`microceph backup target remove ${name}\`.`,
+      hint: say`remove the whole target instead${withCommand("removeBackupTarget", { name })}`,
     });
   }
   await removeSecrets(call, id);

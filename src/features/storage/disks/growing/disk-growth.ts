@@ -17,6 +17,7 @@ import { checkSeries } from "#features/cluster/permits/series.ts";
 import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
 import { unusedBytesOf } from "#features/storage/capacity/unused-space.ts";
 import { checkClassPlan, estimateClassChange } from "#features/storage/pools/class-estimate.ts";
+import { checkOverview, mayRun, say, toSee, worded } from "#health/text.ts";
 import { defineJob, type MemberWork } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { requestFor, runJobOn } from "#node/member-job.ts";
@@ -63,7 +64,7 @@ async function afterExpansion(
   const isStuckEnlarged = reply?.stuck === true && Boolean(reply.size?.addedBytes);
   if ((!facts.up || facts.reweight === 0) && !isStuckEnlarged) {
     throw new MicrocephError("NOT_READY", `${name} is down or out, so its size is unknown`, {
-      hint: "Run `microceph status` to see why.",
+      hint: say`${checkOverview} to see why`,
     });
   }
   if (reply === null)
@@ -72,7 +73,7 @@ async function afterExpansion(
   const { size, host } = reply;
   if (size.addedBytes === 0 && size.storeBytes - facts.sizeBytes >= leastAddedBytes) {
     throw new MicrocephError("NOT_READY", `${name} has not reported its new size yet`, {
-      hint: `Repeat the command. If you have enlarged the OSD's DB device, first run \`microceph disk restart ${name}\` on ${host.name}.`,
+      hint: say`{repeat the command|try again}. If you have enlarged the {OSD|disk}'s DB device, first ${worded(say`${mayRun("open", { words: ["disk", "restart", name] })} on ${host.name}`, say`restart the disk`)}`,
     });
   }
   if (unusableBytes(size, facts) === 0) return null;
@@ -104,7 +105,7 @@ export async function previewGrowth(
     if (facts === undefined) throw noSuchOsd(osd);
     if (Object.values(removals).some((removal) => removal.osd === osd)) {
       throw new MicrocephError("DISK_IN_USE", `osd.${osd} is being removed or replaced`, {
-        hint: "Run `microceph jobs list` to see the progress.",
+        hint: toSee("the progress", "showJobs"),
       });
     }
     const grown = (await afterExpansion(cluster, facts, warnings, call.signal)) ?? facts;

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "#ceph/command/commands.ts";
 import { purgedOsds } from "#control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { toSee } from "#health/text.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import { defineJob } from "#node/define-job.ts";
 import { isAlive, osdHosts } from "#node/member/cluster-report.ts";
@@ -126,7 +127,7 @@ export async function entryOf(
   const found = (await ceph.osdDump(call)).osds.find(({ id }) => id === osd);
   if (found === undefined)
     throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
-      hint: "Run `microceph disk list` to see the OSDs.",
+      hint: toSee("the disks", "listDisks"),
       data: { osd },
     });
   confirmOsd(found, uuids);

@@ -18,6 +18,7 @@ import { ruleShape } from "#ceph/plan/rule-names.ts";
 import { awaitingZone } from "#ceph/plan/topology.ts";
 import { type CrushChange, modelChanges } from "#control/crush/crush-estimate.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { mention, say, withCommand, worded } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type InMaintenance, maintenanceNote } from "#node/member/maintained-osds.ts";
@@ -116,6 +117,7 @@ function offlineFileSystem(name: string, roles: ProposedChange["roles"]): Microc
     "MDS_NEEDED",
     `without ${name}, a file system would go offline: the file systems need ${counted(needed, "metadata server")}, and only ${counted(hosts.length, "member")} could run one`,
     {
+      // No button: the page cannot enable a metadata server.
       hint: "Add a member, run `microceph enable mds` on a member where it is disabled, or remove a file system first.",
     },
   );
@@ -168,10 +170,11 @@ async function judgeDrain(
     const [fullest] = overfull;
     if (fullest === undefined) return { mode, downgrades, forecast, refusal: null };
     const causes = summarize(overfull.map((osd) => overfullText(osd, forecast.ratios.nearfull)));
-    const advice = `Add a disk to ${fullest.host ?? "the cluster"} or delete data first; \`microceph disk replace\` swaps a disk without needing free space`;
+    const advice = say`add a disk to ${fullest.host ?? "the cluster"}${withCommand("addDisk", {})} or delete data first; ${worded(mention("open", { words: ["disk", "replace"] }), say`“Replace disk”`)} swaps a disk without needing free space`;
     return refused(
       forecast,
-      new MicrocephError("OSD_NEEDED", `${name} is needed: without it, ${causes}${downNote}. ${advice}`, {
+      new MicrocephError("OSD_NEEDED", `${name} is needed: without it, ${causes}${downNote}`, {
+        hint: advice,
         data: { osds: [...osds], overfull: overfull.map(({ id, fill }) => ({ osd: id, fill })) },
       }),
     );
@@ -244,6 +247,7 @@ function waitingNote({ crush, osds }: PlacementSnapshot, going: readonly number[
   );
   if (waiting.length === 0) return "";
   const names = waiting.map(({ id }) => `osd.${id}`).join(", ");
+  // No button: the page cannot set a zone.
   return `. These OSDs count only once their host has a zone (\`microceph cluster zone set\`): ${names}`;
 }
 
@@ -251,6 +255,7 @@ function waitingNote({ crush, osds }: PlacementSnapshot, going: readonly number[
 function otherClassNote({ osds }: Forecast, pools: readonly PoolForecast[]): string {
   const deviceClass = pools.find((pool) => pool.deviceClass !== null)?.deviceClass;
   if (deviceClass == null || osds.every((osd) => osd.deviceClass === deviceClass)) return "";
+  // No button: the page cannot set a disk's class.
   return `. To use a disk of another class as the replacement, run \`microceph disk set-class osd.N --class ${deviceClass}\` first`;
 }
 
@@ -264,6 +269,7 @@ function unconfirmed(
   left: number,
   note: string,
 ): MicrocephError {
+  // No button: the page cannot change the failure domain.
   const first = "microceph cluster failure-domain set host --force";
   const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
   const risk =
@@ -273,7 +279,10 @@ function unconfirmed(
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this ${level}-level failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,
     {
       data: { osds: [...osds], level },
-      hint: `The safe way is to add a disk first, so that enough ${level}s still have a disk, or to use \`microceph disk replace\`.${level === "rack" ? "" : risk}`,
+      hint: worded(
+        say`the safe way is to add a disk first, so that enough ${level}s still have a disk, or to use ${mention("open", { words: ["disk", "replace"] })}.${level === "rack" ? "" : risk}`,
+        say`add a disk first${withCommand("addDisk", {})}, or replace the disk`,
+      ),
     },
   );
 }

@@ -1,10 +1,12 @@
 // `disk replace` of a disk that may still work: the new disk becomes another OSD, and the old OSD is removed when no data depends on it.
+
 import { z } from "zod";
 import type { CallOptions } from "#ceph/command/commands.ts";
 import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
 import { relinkParts } from "#ceph/daemons/osd/osd-moved-parts.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { withoutNewCopies } from "#features/storage/pools/copy-hold.ts";
+import { mayRun, say } from "#health/text.ts";
 import { osdId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { defineJob, type MemberWork } from "#node/define-job.ts";
@@ -75,7 +77,7 @@ export const addFirstJob = defineJob({
         })
         .catch((cause: unknown) => {
           const code = isMicrocephError(cause) ? cause.code : "INTERNAL";
-          const hint = `To finish the replacement, run \`microceph disk remove ${osd}\`.`;
+          const hint = say`to finish the replacement, ${mayRun("removeDisk", { osd })}`;
           const message = `${disk} was added, and osd.${osd} was kept: ${messageOf(cause)}`;
           throw new MicrocephError(code, message, { cause, hint, data: { osd } });
         });

@@ -9,6 +9,7 @@ import { readReported } from "#ceph/placement/read-reported.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
 import { bytesAboveWeight } from "#features/storage/capacity/unused-space.ts";
+import { mayRun, say, toSee, withCommand, worded } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import type { Json } from "#ids/json.ts";
 import { type Call, publicJobOf } from "#node/call.ts";
@@ -227,10 +228,9 @@ function runningReplacement(
     if (osd !== asked.osd) continue;
     const hasOrder = addFirst === undefined || addFirst === (job.kind === addFirstJob.kind);
     if (disk === asked.disk && hasOrder) return publicJobOf(replaceDiskJob, job);
-    throw new MicrocephError(
-      "DISK_IN_USE",
-      `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
-    );
+    throw new MicrocephError("DISK_IN_USE", `osd.${osd} is already being replaced with the disk ${disk}`, {
+      hint: toSee("the progress", "open", { words: ["jobs", "show", job.id] }),
+    });
   }
   return undefined;
 }
@@ -253,10 +253,12 @@ export const vacateDiskJob = defineJob({
       const mayWork = entry.up || !(bypass || entry.destroyed || erasureFacts(tools.cluster, osd).hasFailed);
       if (mayWork && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
         const override = entry.up ? "" : ". To erase its disk now, add --force --zap";
-        throw new MicrocephError(
-          "OSD_NEEDED",
-          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\`${override}`,
-        );
+        throw new MicrocephError("OSD_NEEDED", `osd.${osd} still holds data`, {
+          hint: worded(
+            say`move the data first${withCommand("ceph", { calls: [`osd out ${osd}`] })}, or install the new disk and ${mayRun("open", { words: ["disk", "replace"] })}${override}`,
+            say`install the new disk beside the old one, and then replace the old disk`,
+          ),
+        });
       }
       const memory = await checkLeaving(tools.cluster, entry, bypass, call);
       const traits = await traitsOf(tools.cluster, entry, call);

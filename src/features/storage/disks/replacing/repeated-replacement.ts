@@ -7,6 +7,7 @@ import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
 import { fingerprintDisk, holdsOsd } from "#ceph/disks/disk-identity.ts";
 import { kinds, osdPurgeBody } from "#control/decisions.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { checkOverview, inTerminal, mayRun, say } from "#health/text.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
 import type { Entry } from "#state/journal/types.ts";
@@ -79,7 +80,7 @@ export async function isAlreadyReplaced(
     "DISK_IN_USE",
     `the disk of osd.${osd} has already been replaced with ${disk}, but the OSD is down`,
     {
-      hint: `Run \`microceph status\` to see why. To erase and fill that disk again, first run \`microceph disk stop ${osd}\`.`,
+      hint: say`${checkOverview} to see why${inTerminal(say`. To erase and fill that disk again, first ${mayRun("open", { words: ["disk", "stop", String(osd)] })}`)}`,
       data: { osd },
     },
   );

@@ -11,6 +11,7 @@ import { readReported } from "#ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { isGuest } from "#control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { mention, say, withCommand, worded } from "#health/text.ts";
 import { namesByHandle } from "#node/member/cluster-report.ts";
 import { expectedRoles } from "#node/member/expected-roles.ts";
 import { inMaintenance } from "#node/member/maintained-osds.ts";
@@ -82,7 +83,10 @@ export async function checkNewDisk(
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     throw new MicrocephError("NOT_FOUND", `${disk.slice(0, 200)} does not exist on ${ownName(cluster)}`, {
       cause: error,
-      hint: "If the new disk is in another node, add --target NODE. `microceph disk list` shows the available disks of all nodes.",
+      hint: worded(
+        say`if the new disk is in another node, add --target NODE. ${mention("listDisks")} shows the available disks of all nodes`,
+        say`choose the disk again`,
+      ),
     });
   });
   checkOsdSize(bytes, path);
@@ -91,7 +95,7 @@ export async function checkNewDisk(
   if (owner === `osd.${osd}`) return { path, bytes };
   await deps.guard.check(disk, { wipe }).catch((cause: unknown) => {
     if (owner === null || !isMicrocephError(cause, "DISK_IN_USE")) throw cause;
-    const hint = `Choose another disk. If an interrupted replacement has added ${owner}, finish it with \`microceph disk remove ${osd}\`.`;
+    const hint = say`choose another disk. If an interrupted replacement has added ${owner}, finish it${withCommand("removeDisk", { osd })}`;
     throw new MicrocephError(cause.code, cause.message, { cause, hint, data: cause.data });
   });
   return { path, bytes };

@@ -1,4 +1,5 @@
 // Places and releases the holds of `change-holds.ts`.
+
 import { isDeepStrictEqual } from "node:util";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import {
@@ -16,6 +17,7 @@ import {
 import type { Extent } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { idOfShare, isSameName } from "#features/storage/share-volumes/stored-shares.ts";
+import { checkOverview, say } from "#health/text.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import type { EntryKind } from "#state/document/entry-kind.ts";
 import { dayMs, hourMs } from "../scheduling/periods.ts";
@@ -209,7 +211,7 @@ export function releaseHolds(cluster: Writer, target: Target, confirmed: boolean
   );
   if (entries.length === 0) {
     throw new MicrocephError("NOT_FOUND", `${targetTitle(target)} has no held snapshot or backup`, {
-      hint: "Run `microceph status` to see the shares that have holds.",
+      hint: say`${checkOverview} to see the shares that have holds`,
     });
   }
   if (!confirmed) {

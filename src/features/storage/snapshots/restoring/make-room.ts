@@ -1,10 +1,11 @@
 // Makes room for a restore in place, by deleting the changed files and the later snapshots that hold their space.
+
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { isUnclean } from "#features/storage/capacity/snapshot-space.ts";
 import { listed } from "#features/storage/capacity/words.ts";
+import { checkOverview, inTerminal, run, say } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
-import { shellWord } from "#ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import { type Room, runFileTask } from "../file-task.ts";
@@ -76,8 +77,11 @@ export function refuseWhileUnclean(
   if (groups.length > 0 && !groups.some(({ state }) => isUnclean(state))) return;
   throw new MicrocephError(
     "RESTORE_REFUSED",
-    `${shortageText(lack)}. Deleting files and snapshots would not make room now, because Ceph frees their space only while all copies exist and no data is moving. Run the restore again after that, or ${shortageRemedy(lack, target)}`,
-    { hint: "Nothing was changed. Run `microceph status` to see what the cluster is doing.", data: lack },
+    `${shortageText(lack)}. Deleting files and snapshots would not make room now, because Ceph frees their space only while all copies exist and no data is moving`,
+    {
+      hint: say`nothing was changed. Run the restore again when the data has settled, or ${shortageRemedy(lack, target)}. ${checkOverview} to see what the cluster is doing`,
+      data: lack,
+    },
   );
 }
 
@@ -103,19 +107,14 @@ export function isRoomConfirmed(
     room.expendable.length === 0
       ? []
       : snapshotsByTarget([{ target: plan.target, snapshots: room.expendable }]);
-  const words = [
-    plan.target,
-    plan.snapshot,
-    ...(plan.path === "" ? [] : [plan.path.replace(/^-/, "./-")]),
-  ].map(shellWord);
-  const options = chosen.map(({ folder }) => `--discard ${shellWord(folder || ".")}`);
+  const words = [plan.target, plan.snapshot, ...(plan.path === "" ? [] : [plan.path.replace(/^-/, "./-")])];
+  const options = chosen.flatMap(({ folder }) => ["--discard", folder || "."]);
   const until = new Date(listedAt(plan)).toISOString();
-  // The web page shows only the message of a failed job, so the message contains the remedies.
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",
-    `${shortageText(lack)}. It fits if it first deletes these for good: ${listed([...files, ...snapshots], "and", Infinity)}. Those files were added or changed between the snapshot and ${until}, so they may include your own work. Copy such work elsewhere first, or make a backup. Alternatively, ${shortageRemedy(lack, source.target)}`,
+    `${shortageText(lack)}. It fits if it first deletes these for good: ${listed([...files, ...snapshots], "and", Infinity)}. Those files were added or changed between the snapshot and ${until}, so they may include your own work. Copy such work elsewhere first, or make a backup`,
     {
-      hint: `Nothing was changed. To delete them and restore, run: microceph snapshot restore ${words.join(" ")} --in-place --delete --until ${until} ${options.join(" ")} --yes-i-really-mean-it`,
+      hint: say`nothing was changed. To delete nothing, ${shortageRemedy(lack, source.target)}${inTerminal(say`. To delete them and restore, ${run("open", { words: ["snapshot", "restore", ...words, "--in-place", "--delete", "--until", until, ...options, "--yes-i-really-mean-it"] })}`)}`,
       data: { until },
     },
   );

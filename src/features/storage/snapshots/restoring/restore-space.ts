@@ -6,8 +6,8 @@ import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
 import { unavailableLimit } from "#features/storage/capacity/words.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { setBinCommand } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { inTerminal, joined, mention, overview, say, type Text, withCommand, worded } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
-import { shellWord } from "#ids/shell-word.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import type { Target } from "../target.ts";
@@ -84,19 +84,19 @@ export function shortageText(lack: Shortage): string {
 }
 
 /** How to lift the limit, as a clause without a capital letter or a period. */
-export function shortageRemedy(lack: Shortage, target: Target, pendingBinSeconds?: number): string {
+export function shortageRemedy(lack: Shortage, target: Target, pendingBinSeconds?: number): Text {
   if (lack.limit === "unknown")
-    return "follow the advice of `microceph status` if the pool has unavailable data, and try again";
+    return say`follow the advice of ${overview} if {the pool has unavailable data|data is unavailable}, and try again`;
   if (lack.limit === "pool")
-    return `add one disk of at least ${formatBytes(Math.max(smallestDisk, diskMargin * (lack.needed - lack.free)))} for each copy of the data, on different nodes if possible, or free some space (see \`microceph capacity\`)`;
+    return say`add one disk of at least ${formatBytes(Math.max(smallestDisk, diskMargin * (lack.needed - lack.free)))} for each copy of the data, on different nodes if possible, or free some space${worded(say` (see ${mention("showCapacity")})`, withCommand("addDisk", {}))}`;
   const mebibytes = Math.ceil((lack.used + lack.needed) / 1024 ** 2);
   const bin =
     pendingBinSeconds === undefined
       ? ""
       : `, or delete the older files in the recycle bin with \`${setBinCommand(target.name, pendingBinSeconds)} --yes\``;
   return target.kind === "share"
-    ? `raise the quota with \`microceph share set ${shellWord(target.name)} --quota ${mebibytes}M\`${bin}`
-    : `raise the attribute ceph.quota.max_bytes of the directory ${posix.join("/", lack.directory)} to ${mebibytes} MiB`;
+    ? say`raise the quota${withCommand("raiseShareQuota", { name: target.name, size: `${mebibytes}M` })}${inTerminal(say`${bin}`)}`
+    : say`raise the attribute ceph.quota.max_bytes of the directory ${posix.join("/", lack.directory)} to ${mebibytes} MiB`;
 }
 
 /** A restore that ran into a limit would stop halfway, and make the clients' writes fail too. Throws RESTORE_REFUSED. */
@@ -109,21 +109,15 @@ export function refuseShortage(
   if (lack === null) return;
   const isQuota = lack.limit === "quota";
   const fitsWithoutExtra = isQuota && lack.used + lack.needed - extra <= lack.quota;
-  // The web page shows only the message of a failed job, so the message contains the remedies.
   const remedies = [
-    ...(fitsWithoutExtra
-      ? [`let the restore delete the ${formatBytes(extra)} of files that the snapshot lacks (--delete)`]
-      : []),
+    fitsWithoutExtra &&
+      say`let the restore delete the ${formatBytes(extra)} of files that the snapshot lacks{ (--delete)|}`,
     shortageRemedy(lack, target, pendingBinSeconds),
-    ...(inPlace || (!isQuota && target.kind !== "image") ? [] : ["restore in place (--in-place)"]),
-    ...(target.kind === "image" || lack.limit === "unknown" ? [] : ["restore a smaller part"]),
-  ];
-  throw new MicrocephError(
-    "RESTORE_REFUSED",
-    `${shortageText(lack)}. To continue, ${remedies.join(", or ")}`,
-    {
-      hint: "Nothing was changed.",
-      data: lack,
-    },
-  );
+    !inPlace && (isQuota || target.kind === "image") && say`restore in place{ (--in-place)|}`,
+    target.kind !== "image" && lack.limit !== "unknown" && say`restore a smaller part`,
+  ].filter((one) => one !== false);
+  throw new MicrocephError("RESTORE_REFUSED", shortageText(lack), {
+    hint: say`nothing was changed. To continue, ${joined(remedies, ", or ")}`,
+    data: lack,
+  });
 }

@@ -4,6 +4,7 @@ import type { CephCommands } from "#ceph/command/commands.ts";
 import { parseAnswer } from "#ceph/command/schemas.ts";
 import { isModuleUnloaded, whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { say, withCommand } from "#health/text.ts";
 import { cephRetention, intervalOf, intervals, type Keep } from "./retention.ts";
 
 // Drives the manager's snap_schedule module, which takes and prunes CephFS snapshots even while microcephd is stopped.
@@ -64,7 +65,10 @@ export async function refuseForeignSchedule(
   if (schedules.every(({ start }) => start === ownStart)) return schedules;
   throw new MicrocephError(
     "SNAPSHOT_SCHEDULE_CONFLICT",
-    `the directory ${directory.root} of the file system ${directory.fs} already has a schedule that was added with \`ceph fs snap-schedule\``,
+    `the directory ${directory.root} of the file system ${directory.fs} already has a schedule that was added with Ceph's own tool`,
+    {
+      hint: say`keep that schedule, or remove it${withCommand("ceph", { calls: ["fs snap-schedule remove"] })} and set the policy again`,
+    },
   );
 }
 

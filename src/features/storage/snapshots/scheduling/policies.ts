@@ -5,6 +5,7 @@ import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { ShareRef, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
 import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeSnapshots } from "#features/storage/share-volumes/subvolumes.ts";
+import { toSee } from "#health/text.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "#node/member/member-roles.ts";
 import type { RemovedStorage } from "#node/node-context.ts";
 import type { PolicyRow } from "../contract.ts";
@@ -114,7 +115,7 @@ export function endPoliciesOn(cluster: Writer, { kind, name, poolIds }: RemovedS
 export function removePolicy(cluster: Writer, target: Target): void {
   if (endPolicy(cluster, target)) return;
   throw new MicrocephError("NOT_FOUND", `${targetTitle(target)} has no snapshot policy`, {
-    hint: "Run `microceph snapshot policy list` to see the policies.",
+    hint: toSee("the policies", "open", { words: ["snapshot", "policy", "list"] }),
   });
 }
 

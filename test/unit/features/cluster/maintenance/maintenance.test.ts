@@ -16,8 +16,7 @@ import { placementOf, snapshotOf, type TestPool } from "#test/support/placement.
 import { registeredKinds } from "../../../control/registered.ts";
 
 const hosts = ["n1", "n2", "n3", "n4", "n5"];
-const besideN2 =
-  "n2 is in maintenance, and counts as off until you run `microceph cluster maintenance exit n2`";
+const besideN2 = "n2 is in maintenance, and counts as off until the maintenance ends";
 let members: string[];
 let seats: string[];
 let settings: Record<string, string>;
@@ -160,6 +159,21 @@ it("a second host is not maintained where both away would leave no quorum, until
   ]);
   expect(await set("n2", "non-maintenance")).toEqual([]);
   expect(await set("n3", "maintenance")).toEqual([]);
+});
+
+it("explains a refusal to the page without OSDs, and gives the terminal a command", async () => {
+  const refusedStep = async (node: string) => (await ask(node, "maintenance", {})).steps.at(-1);
+  seats = ["n1", "n2"];
+  expect((await refusedStep("n2"))?.advice?.text).toMatch(
+    /^The other nodes could not keep the cluster running without n2\./,
+  );
+  seats = members;
+  vi.spyOn(ceph, "quorumStatus").mockRejectedValueOnce(new Error("timed out"));
+  expect((await refusedStep("n2"))?.advice?.text).toMatch(/^The cluster could not check whether/);
+  await set("n2", "maintenance");
+  expect((await refusedStep("n3"))?.hint).toBe(
+    "When n2 is running again, run: microceph cluster maintenance exit n2",
+  );
 });
 
 it("a second host is maintained where five have seats, and where its disks can be spared beside the first one's", async () => {

@@ -6,12 +6,11 @@ import { judgedCluster, type Scene } from "#test/support/judged-cluster.ts";
 
 const n3 = { id: "n3", name: "n3" };
 
-async function adviceIn(scene: Scene): Promise<ReturnType<typeof pageAdvice> | undefined> {
+async function adviceIn(scene: Scene): Promise<ReturnType<typeof pageAdvice>> {
   const call = { deadlineMs: 10_000, signal: new AbortController().signal };
   const { obstacles } = await checkStop(await judgedCluster(scene), { scope: { kind: "osd", osd: 1 } }, call);
   expect(obstacles).not.toEqual([]);
-  const advice = adviceFor("n2", obstacles, [n3]);
-  return advice && pageAdvice(advice);
+  return pageAdvice(adviceFor("n2", obstacles));
 }
 
 it("offers to end the maintenance that prevents a second one", async () => {
@@ -21,6 +20,12 @@ it("offers to end the maintenance that prevents a second one", async () => {
   });
 });
 
-it("does not blame a maintenance for a host that has failed", async () => {
-  expect(await adviceIn({ offline: "n3" })).toBeUndefined();
+it.each<[Scene, string]>([
+  [{ offline: "n3" }, "Some data could be unavailable without n2."],
+  [{ pools: [{ name: "data", size: 1 }] }, "Some data could be unavailable without n2."],
+])("explains %j without Ceph's terms, and blames no maintenance", async (scene, cause) => {
+  const { text, buttons } = await adviceIn(scene);
+  expect(text).toContain(cause);
+  expect(text).not.toMatch(/osd|placement|pool|maintenance/i);
+  expect(buttons).toEqual([]);
 });

@@ -104,7 +104,7 @@ describe("a permit", () => {
       { pools: [{ name: "data", size: 6, minSize: 3 }], down: [3], accepts: "unavoidable" },
       "pool data would stop",
     ],
-    ["an OSD beside a maintenance", osd(1), maintained, "maintenance exit n3"],
+    ["an OSD beside a maintenance", osd(1), maintained, "n3 is in maintenance"],
     ["an OSD beside a silent member", osd(1), silent, "n3 does not answer"],
     ["an OSD beside a hung disk", osd(1), { n3: { hungOsds: [5] } }, "the disk of osd.5 hangs"],
     ["an OSD beside a failed disk", osd(1), { down: [3], accepts: "unavoidable" }, "pool data would stop"],
@@ -120,7 +120,12 @@ describe("a permit", () => {
     ["a host beside a host of another rack", host("n2"), { ...racked, held: [host("n4")] }, "pool data"],
     ["a host beside a monitor's restart", host("n1"), { held: [mon("n2")] }, "majority of mon"],
     ["a host beside a voter's restart", host("n1"), { held: [voter("n2")] }, "majority of voters"],
-    ["an accepted outage beside a maintenance", host("n1"), { accepts: "any", ...maintained }, "exit n3"],
+    [
+      "an accepted outage beside a maintenance",
+      host("n1"),
+      { accepts: "any", ...maintained },
+      "n3 is in maintenance",
+    ],
     [
       "a monitor beside a failed one",
       mon("n1"),

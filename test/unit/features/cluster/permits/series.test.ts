@@ -32,7 +32,7 @@ it("counts on an OSD that Ceph has marked out only if that OSD is repaired first
 });
 
 it.each(["osd.1", "mon.n1"])("refuses %s beside a maintenance, but not beside a fault", async (daemon) => {
-  expect(await refusal(daemon, { maintained: "n3" })).toMatch(/maintenance exit n3`$/);
+  expect(await refusal(daemon, { maintained: "n3" })).toMatch(/maintenance exit n3$/);
   expect(await refusal(daemon, { offline: "n3" })).toBeNull();
 });
 

@@ -18,5 +18,5 @@ it.each([
   ["has no copy of 1", [updated, member("2")]],
   ["opened the data of mon.n1", [updated, member("2", { previous_build: "1", kept_units: ["mon.n1"] })]],
 ])("refuses to undo an update: %s", (reason, members) => {
-  expect(undoTarget(members)).toEqual({ refusal: expect.stringContaining(reason) });
+  expect(undoTarget(members)).toMatchObject({ refusal: expect.stringContaining(reason) });
 });

@@ -101,7 +101,9 @@ it.each([
   ),
 ])("deletes nothing and names the disk to add if %s", async (_, prepare) => {
   prepare();
-  await expect(restore(confirmed)).rejects.toThrow("add one disk of at least");
+  await expect(restore(confirmed)).rejects.toMatchObject({
+    hint: expect.stringContaining("add one disk of at least"),
+  });
   expect([world.state.snapshots, free]).toEqual([existing, 10]);
 });
 

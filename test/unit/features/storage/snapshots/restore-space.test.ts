@@ -1,4 +1,5 @@
 import { expect, it, vi } from "vitest";
+import { isMicrocephError, type MicrocephError } from "#errors/microceph-error.ts";
 import type { Reading } from "#features/storage/capacity/reading.ts";
 import { refuseShortage, writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
 import type { NodeContext } from "#node/node-context.ts";
@@ -15,27 +16,41 @@ const overQuota = {
   needed: 20 * mib,
 } as const;
 
+function refusalOf(...args: Parameters<typeof refuseShortage>): MicrocephError {
+  try {
+    refuseShortage(...args);
+  } catch (error) {
+    if (isMicrocephError(error)) return error;
+  }
+  return expect.unreachable();
+}
+
 it("names the figures of a quota, and the ways out", () => {
-  expect(() => refuseShortage({ shortage: overQuota, extra: 20 * mib }, share, true)).toThrow(
-    "the restore would exceed the quota of 30.00 MiB: 20.00 MiB are in use, and the restore would bring that to 40.00 MiB. " +
-      "To continue, let the restore delete the 20.00 MiB of files that the snapshot lacks (--delete), " +
-      "or raise the quota with `microceph share set photos --quota 40M`, or restore a smaller part",
+  const { message, hint, ownAdvice } = refusalOf({ shortage: overQuota, extra: 20 * mib }, share, true);
+  expect(message).toBe(
+    "the restore would exceed the quota of 30.00 MiB: 20.00 MiB are in use, and the restore would bring that to 40.00 MiB",
   );
+  expect(hint).toBe(
+    "Nothing was changed. To continue, let the restore delete the 20.00 MiB of files that the snapshot lacks (--delete), " +
+      "or raise the quota with `microceph share set photos --quota 40M`, or restore a smaller part.",
+  );
+  expect(ownAdvice.advice).toMatchObject({
+    text: expect.not.stringMatching(/microceph|--/),
+    buttons: [{ label: "Change quota", args: { name: "photos" } }],
+  });
 });
 
 it("offers --delete only if the restore would then fit", () => {
   const withoutDelete = /To continue, (?!.*--delete)/;
-  expect(() => refuseShortage({ shortage: overQuota, extra: 9 * mib }, share, true)).toThrow(withoutDelete);
+  expect(refusalOf({ shortage: overQuota, extra: 9 * mib }, share, true).hint).toMatch(withoutDelete);
   const shortage = { limit: "pool", pool: "data", free: 10 * mib, needed: 20 * mib } as const;
-  const refuse = (): void => refuseShortage({ shortage, extra: 20 * mib }, share, true);
-  expect(refuse).toThrow(
-    "the restore needs about 20.00 MiB, but the pool data can store only 10.00 MiB more",
-  );
-  expect(refuse).toThrow(withoutDelete);
+  const { message, hint } = refusalOf({ shortage, extra: 20 * mib }, share, true);
+  expect(message).toBe("the restore needs about 20.00 MiB, but the pool data can store only 10.00 MiB more");
+  expect(hint).toMatch(withoutDelete);
 });
 
 it("names the command that confirms a shorter time for the recycle bin", () => {
-  expect(() => refuseShortage({ shortage: overQuota, extra: 0 }, share, true, 3 * 86_400)).toThrow(
+  expect(refusalOf({ shortage: overQuota, extra: 0 }, share, true, 3 * 86_400).hint).toContain(
     "`microceph share set photos --recycle-bin 3d --yes`",
   );
 });
