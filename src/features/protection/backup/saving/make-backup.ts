@@ -235,7 +235,7 @@ class BackupRun {
         const error = asFullTarget(thrown, repository.url);
         if (concernsTarget(error) || isMicrocephError(error, "LEASE_LOST")) throw error;
         const { namesFiles, mayBeDeleted } = isMicrocephError(error) ? error.data : {};
-        const failure = {
+        const failure: SourceFailure = {
           source,
           error: messageOf(error),
           ...(namesFiles === true && { names_files: true }),
