@@ -39,7 +39,7 @@ const codesWithCommand = `
   RECOVERY_REFUSED FILE_SYSTEM_DAMAGED CEPH_NOT_OURS CLIENT_NEEDS_MONITOR CEPH_RELEASES_DIFFER MOVE_REFUSED
   UPDATE_UNVERIFIED DAEMON_NEEDED TOO_MANY_MONITORS POOL_NEEDED SETTING_REFUSED`;
 
-type Node = Readonly<Record<string, unknown>> & { readonly start: number; readonly end: number };
+type Node = Readonly<Record<string, unknown>>;
 
 function nodesIn(tree: unknown): Node[] {
   if (typeof tree !== "object" || tree === null) return [];
@@ -72,8 +72,10 @@ function refusalTexts(code: string): string[] {
   for (const { name } of reached) for (const node of nodesIn(declared.get(String(name)))) reached.add(node);
   return [...reached]
     .filter(({ type }) => type === "Literal" || type === "TemplateLiteral")
-    .filter(({ start }) => !code.slice(0, start).split("\n").slice(-5).join().includes("// No button: "))
-    .map(({ start, end }) => code.slice(start, end));
+    .filter(
+      ({ start }) => !code.slice(0, Number(start)).split("\n").slice(-5).join().includes("// No button: "),
+    )
+    .map(({ start, end }) => code.slice(Number(start), Number(end)));
 }
 
 const source = resolve(import.meta.dirname, "../../src");

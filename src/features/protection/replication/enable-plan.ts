@@ -1,6 +1,6 @@
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { mayRun, say, toSee, withCommand } from "#health/text.ts";
+import { mayRun, say, type Text, toSee, withCommand } from "#health/text.ts";
 import type { enableReplicationRequest } from "./contract.ts";
 import { type ConnectedClient, kernelUsers, recordedKernelClients } from "./kernel-clients.ts";
 import { namespaceOf, specOf } from "./site-rbd.ts";
@@ -125,7 +125,7 @@ export function familiesOf({ images, converted }: EnablePlan): SurveyedImage[][]
   );
 }
 
-function conflict(message: string, pool: string, hint?: string): MicrocephError {
+function conflict(message: string, pool: string, hint?: string | Text): MicrocephError {
   return new MicrocephError("REPLICATION_CONFLICT", message, { data: { pool }, ...(hint && { hint }) });
 }
 
@@ -198,7 +198,7 @@ function refuseUnmirroredParents(
   throw conflict(
     `${specOf(clone)} is a clone of ${clone.parent}, which is not mirrored to ${remote}`,
     pool,
-    say`mirror ${clone.parent} first, or make the clone independent${withCommand("rbd", { call: `flatten ${specOf(clone)}` })}`,
+    say`mirror ${clone.parent ?? "its parent"} first, or make the clone independent${withCommand("rbd", { call: `flatten ${specOf(clone)}` })}`,
   );
 }
 

@@ -56,7 +56,7 @@ export interface PassphraseWork {
  * Adds a key for the new passphrase, stores that passphrase, and only then removes the old keys. After a crash at any
  * point, the stored passphrase opens the repository, and the stored credentials list every key that is left to remove.
  */
-export async function setBackupPassphrase({
+export async function replacePassphrase({
   secrets,
   passphrase,
   store,
@@ -164,7 +164,7 @@ export async function testPassphrase(work: DiskWork, name: string, typed: string
     "BACKUP_PASSPHRASE_WRONG",
     `this is not the passphrase of the backup target ${name}`,
     {
-      hint: say`check what you have typed. If your copy is wrong, set a new passphrase now, while the cluster can still open the backups: ${mayRun("replacePassphrase", { name })} on a node`,
+      hint: say`check what you have typed. If your copy is wrong, set a new passphrase now, while the cluster can still open the backups: ${mayRun("setBackupPassphrase", { name })} on a node`,
     },
   );
 }
