@@ -170,7 +170,7 @@ async function judgeDrain(
     const [fullest] = overfull;
     if (fullest === undefined) return { mode, downgrades, forecast, refusal: null };
     const causes = summarize(overfull.map((osd) => overfullText(osd, forecast.ratios.nearfull)));
-    const advice = say`add a disk to ${fullest.host ?? "the cluster"}${withCommand("addDisk", {})} or delete data first; ${worded(mention("open", { words: ["disk", "replace"] }), say`“Replace disk”`)} swaps a disk without needing free space`;
+    const advice = say`add a disk to ${fullest.host ?? "the cluster"}${withCommand("addDisk", {})} or delete data first; ${worded(mention("open", { words: ["disk", "replace"] }), say`${"“Replace disk”"}`)} swaps a disk without needing free space`;
     return refused(
       forecast,
       new MicrocephError("OSD_NEEDED", `${name} is needed: without it, ${causes}${downNote}`, {
