@@ -36,7 +36,7 @@ interface Rule<Name extends PageChange> {
   readonly unless?: (result: ChangeResult<Name>, request?: ChangeRequest<Name>) => Maybe;
 }
 
-const notApplied = "The change is not in effect yet.";
+const notApplied = "The SMB gateway has not confirmed the change yet.";
 
 /** Builds the rule for a change that counts as partly done until the SMB gateway has applied it. */
 function onceApplied<Result extends MaybeUnchanged & { readonly applied: boolean }>(
