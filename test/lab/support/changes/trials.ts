@@ -111,7 +111,13 @@ function shares({ round, snapshot }: Scene): Trial[] {
       twice: onceOnly,
       gone: { targets: [noShare.name] },
     },
-    { call: "restoreSnapshot", input: restore, twice: needless, gone: { path: "Gone Für Good.txt" } },
+    {
+      call: "restoreSnapshot",
+      input: restore,
+      twice: needless,
+      gone: { path: "Gone Für Good.txt" },
+      off: "failed",
+    },
     {
       call: "removeSnapshot",
       input: { target: keptShare, name: `spare-${round}`, confirmed: true },
@@ -357,7 +363,7 @@ function backups({ round, host, address }: Scene): Trial[] {
       gone: { sources: [`share:${noShare.name}`], as: "Other" },
       off: "failed",
     },
-    { call: "removeBackupDisk", input: { ...nas, disk: "gone" }, twice: refused, gone: nobody },
+    { call: "removeBackupDisk", input: { ...nas, disk: "0123456789ab" }, twice: refused, gone: nobody },
     {
       call: "addBackupDisk",
       input: { name: "usb", path: "/dev/gone", passphrase },

@@ -1,7 +1,8 @@
 import { z } from "zod";
+import { notStarted } from "#api/contract/outcome.ts";
 import { type OpenFile, openFiles } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { appearanceOf } from "#features/storage/share-volumes/file-naming.ts";
 import { idOfShare, sharesOf, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
@@ -43,7 +44,14 @@ async function filesOpenForWriting(
     const [host] = placedOn(cluster, kind).find(([, deployed]) => deployed !== undefined) ?? [];
     if (host === undefined) continue;
     const request = { method: "GET", path: kind.openFilesRoute.path, body: null } as const;
-    const reply = await askMember(cluster, host.id, request, { deadlineMs: requestTimeoutMs, signal });
+    const reply = await askMember(cluster, host.id, request, { deadlineMs: requestTimeoutMs, signal }).catch(
+      (cause: unknown) => {
+        if (!isMicrocephError(cause, "PEER_UNREACHABLE")) throw cause;
+        const message = `cannot check which of the share's files are open, because ${host.name}, which serves the share, cannot be reached`;
+        const hint = `Switch ${host.name} on and try again, or restore a copy instead of replacing the files.`;
+        throw new MicrocephError("PEER_UNREACHABLE", message, { data: notStarted, hint, cause });
+      },
+    );
     files.push(...openFiles.parse(reply).filter((open) => open.directory === directory));
   }
   return files;
