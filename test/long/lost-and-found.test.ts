@@ -110,7 +110,7 @@ for length in range(28, 255, 8): open("f" * length, "w").close()`;
     await host.sh(`microceph backup run >/run/backup.log 2>&1 & backup=$!
       until restic=$(pgrep -f '^restic .* backup .*cluster[.]backup$'); do kill -0 $backup; sleep 0.02; done
       kill -STOP $restic
-      rbd rm 'vms/Old Disk' && microceph share remove 'Zoë Tmp' || true
+      rbd rm 'vms/Old Disk' && microceph share remove 'Zoë Tmp' --delete-files --yes-i-really-mean-it || true
       kill -CONT $restic; wait $backup || { cat /run/backup.log >&2; false; }`);
     const [newest] = await host.json<BackupRow[]>("backup list");
     const { sources } = await host.json<BackupContents>(`backup list --backup ${newest?.id}`);

@@ -64,9 +64,10 @@ export async function readSecrets({ ceph, signal }: KeyStoreAccess, id: string):
   if (stored !== undefined) return stored;
   throw new MicrocephError(
     "BACKUP_PASSPHRASE_WRONG",
-    "the monitors do not have the backup target's passphrase",
+    // The incident of a scheduled backup shows only the message.
+    "the monitors do not have the backup target's passphrase, so the target must be added again",
     {
-      hint: say`to enter the passphrase again, add the target again${withCommand("open", { words: ["backup", "target", "add", "NAME", "URL"] })}`,
+      hint: say`add the target again with its passphrase${withCommand("open", { words: ["backup", "target", "add", "NAME", "URL"] })}`,
     },
   );
 }

@@ -254,9 +254,15 @@ class BackupRun {
 
   /** True if a backup that began now would find the source under no name, and no other source under its name. */
   async #isDeleted({ source, sourceId }: BackupSource): Promise<boolean> {
+    const listed = new Set(this.#inventory.sources.map((one) => one.source));
+    // Without both IDs, any source that has appeared since the first listing may be this source under a new name.
+    const mayBeSame = (one: BackupSource): boolean =>
+      sourceId === undefined || one.sourceId === undefined
+        ? !listed.has(one.source)
+        : one.sourceId === sourceId;
     const isAbsentFrom = ({ sources, failures }: Inventory): boolean =>
       !failures.some((failure) => matches(source, failure.source)) &&
-      !sources.some((one) => one.source === source || (sourceId !== undefined && one.sourceId === sourceId));
+      !sources.some((one) => one.source === source || mayBeSame(one));
     // One listing serves all sources that were deleted together.
     if (!isAbsentFrom(this.#latestInventory))
       this.#latestInventory = await this.#work.inventory(this.#previous?.catalog);

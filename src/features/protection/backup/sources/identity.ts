@@ -8,6 +8,7 @@ import { radosgwAdminOf } from "#features/access/s3/radosgw-admin.ts";
 import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import { describeImage } from "#features/storage/snapshots/sources.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { CephWork } from "#node/define-job.ts";
@@ -134,28 +135,35 @@ export function recordedOrigin(
   return others.find((one) => one.sourceId === sourceId) ?? {};
 }
 
+/** Whether the data of a source that has disappeared may still exist, although no source of this backup contains it. */
+async function mayHaveLeftData({ ceph, signal }: Work, { definition }: BackupSource): Promise<boolean> {
+  // Monitors that were rebuilt do not know a file system whose data still exists.
+  if (definition.kind !== "share") return definition.kind === "fs";
+  // The files of a removed share become part of the file system's copy only in the next backup.
+  return (await readSubvolume(ceph, definition.settings, { signal })) !== null;
+}
+
 /** A source is read by its name, and that name can pass to another source during a backup. */
 export function withIdentity(work: Work, listed: BackupSource): BackupSource {
   return {
     ...listed,
     ...recordedOrigin(work.cluster.document.view().services, listed.source, listed.sourceId),
     save: async (saving) => {
-      const goneError = (id: string | undefined): MicrocephError => {
+      const goneError = async (id: string | undefined): Promise<MicrocephError> => {
         const text = `it was ${id === undefined ? "deleted or renamed" : "replaced"} during the backup`;
-        // Monitors that were rebuilt do not know a file system whose data still exists.
-        const mayBeDeleted = id === undefined && listed.definition.kind !== "fs";
+        const mayBeDeleted = id === undefined && !(await mayHaveLeftData(work, listed));
         return new MicrocephError("BACKUP_INCOMPLETE", text, { data: { mayBeDeleted } });
       };
       const saved = await listed.save(saving).catch(async (error: unknown) => {
         if (concernsTarget(error)) throw error;
         // Any error: the failure of the backup itself is reported then.
         const id = await presentId(work, listed).catch(() => null);
-        throw id === undefined ? goneError(id) : error;
+        throw id === undefined ? await goneError(id) : error;
       });
       // A source that returns its ID has looked it up after its last read.
       const sourceId = saved.sourceId ?? (await presentId(work, listed));
       if (sourceId !== undefined && sourceId === (listed.sourceId ?? sourceId)) return { ...saved, sourceId };
-      throw goneError(sourceId);
+      throw await goneError(sourceId);
     },
   };
 }

@@ -14,6 +14,7 @@ import {
 } from "#features/protection/backup/saving/make-backup.ts";
 import { withIdentity } from "#features/protection/backup/sources/identity.ts";
 import * as fileSystems from "#features/storage/file-systems/file-systems.ts";
+import * as subvolumes from "#features/storage/share-volumes/subvolumes.ts";
 import { isInstalled } from "#process/is-installed.ts";
 import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 import { partial, partialMember } from "#test/support/partial-member.ts";
@@ -25,11 +26,13 @@ const work = partial<Parameters<typeof withIdentity>[0]>({ cluster, ceph: {}, si
 afterEach(() => vi.restoreAllMocks());
 
 it.each([
-  ["share", true],
-  ["fs", false],
+  ["share", true, null],
+  ["share", false, { path: "/volumes/gone", usedBytes: 7 }],
+  ["fs", false, null],
 ] as const)(
   "does not quote Ceph for a missing %s, which may count as deleted: %s",
-  async (kind, mayBeDeleted) => {
+  async (kind, mayBeDeleted, keptFiles) => {
+    vi.spyOn(subvolumes, "readSubvolume").mockResolvedValue(keptFiles);
     vi.spyOn(fileSystems, "fileSystemsOf").mockResolvedValue([]);
     const source = partial<BackupSource>({
       source: `${kind}:Reçus été`,
@@ -67,6 +70,18 @@ describe.skipIf(!isInstalled("restic"))(
       ["is deleted before its ID was read", withoutId, {}, true],
       ["is replaced", missing, { sources: [{ ...listed, sourceId: "second" }] }, false],
       ["is renamed", missing, { sources: [{ ...listed, source: "bucket:Other" }] }, false],
+      [
+        "is renamed before its ID was read",
+        withoutId,
+        { sources: [{ ...listed, source: "bucket:Other" }] },
+        false,
+      ],
+      [
+        "is renamed, and then listed without its ID",
+        missing,
+        { sources: [{ ...withoutId, source: "bucket:Other" }] },
+        false,
+      ],
       ["cannot be listed", missing, { failures: [{ source: "bucket:*", error: "no answer" }] }, false],
     ])("keeps its last copy if it %s", async ([, disappearing, later, isDeleted]) => {
       using base = mkdtempDisposableSync(join(tmpdir(), "identity-"));
