@@ -61,7 +61,9 @@ labSuite("changes of one user among many", () => {
   it("closes only the group's share for a user who leaves the group", async () => {
     const [anna, bert] = [await openFile("anna", "Pläne"), await openFile("bert", "Pläne")];
     const elsewhere = await openFile("bert", "common");
-    expect.soft(await run("user", "set", "bert", "--remove-group", "staff")).not.toContain("not confirmed");
+    expect
+      .soft(await cluster.cli("n1", "user", "set", "bert", "--remove-group", "staff"))
+      .toMatchObject({ exitCode: 0, stderr: expect.not.stringContaining("not confirmed") });
     expect.soft(await bert.write()).toContain(closed);
     expect.soft([await anna.write(), await elsewhere.write()]).toEqual(["written", "written"]);
   });

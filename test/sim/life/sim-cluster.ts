@@ -67,6 +67,7 @@ export class SimCluster implements Shared {
     ).read,
   };
   readonly paths = {
+    dataDir: () => "/nonexistent",
     ...{ data: "/", cephConf: `/simulated/${randomUUID()}`, adminKeyring: "" },
     adminSocket: (type: string, id: string): string => `${type}.${id}`,
   };

@@ -71,7 +71,7 @@ function office() {
     const { ids, key } = request as { ids: string[]; key: string };
     return ids
       .map((id) => subvolumes.get(id)?.[key])
-      .map((hex) => (hex ? Buffer.from(hex, "hex").toString() : null));
+      .map((hex) => ({ name: hex ? Buffer.from(hex, "hex").toString() : null, site: null }));
   });
   const cluster = partialMember({
     deps: { now: () => 0, cephNode: { deps: { paths: {} } } },

@@ -65,7 +65,12 @@ it.each<[Record<string, string | boolean>, string[]]>([
 });
 
 it("refuses before the first key if a maintenance would block the monitors' restart, unless it is urgent", async () => {
-  const maintenance = { about: "daemons", text: "n3 is in maintenance", isLasting: true } as Obstacle;
+  const maintenance = {
+    about: "daemons",
+    text: "n3 is in maintenance",
+    isLasting: true,
+    causes: [],
+  } as const satisfies Obstacle;
   await expect(rotate({}, maintenance)).rejects.toMatchObject({ code: "UPGRADE_BLOCKED" });
   expect(await rotate({ revoked: "n3" }, maintenance)).toEqual(["restart"]);
 });
