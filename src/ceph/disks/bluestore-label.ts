@@ -81,9 +81,14 @@ export function parseBluestoreLabel(bytes: Buffer): BluestoreLabel | undefined {
   }
 }
 
+export function labelKind({ part }: BluestoreLabel): "osd" | "db" | "wal" {
+  return ({ "bluefs wal": "wal", "bluefs db": "db" } as const)[part] ?? "osd";
+}
+
 /** Describes the OSD of a label, as in `osd.3 of the Ceph cluster …`. */
-export function describeLabel({ osdUuid, part, cephFsid, osd }: BluestoreLabel): string {
+export function describeLabel(label: BluestoreLabel): string {
+  const { osdUuid, cephFsid, osd } = label;
   if (osd !== null && cephFsid !== null) return `osd.${osd} of the Ceph cluster ${cephFsid}`;
-  const what = { "bluefs wal": "the WAL of ", "bluefs db": "the DB of " }[part] ?? "";
+  const what = { wal: "the WAL of ", db: "the DB of ", osd: "" }[labelKind(label)];
   return `${what}the OSD with the uuid ${osdUuid}`;
 }

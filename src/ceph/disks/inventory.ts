@@ -288,7 +288,7 @@ async function modelOf(directory: string): Promise<string> {
 }
 
 /** Makes text from a device safe to display. */
-function printable(text: string): string {
+export function printable(text: string): string {
   return text
     .replace(/[^\x20-\x7e]/g, " ")
     .replace(/\s+/g, " ")

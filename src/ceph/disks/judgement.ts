@@ -1,7 +1,7 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { runProgram } from "#process/run-program.ts";
 import { unavailability } from "./availability.ts";
-import { describeLabel } from "./bluestore-label.ts";
+import { describeLabel, labelKind } from "./bluestore-label.ts";
 import { isOnRbd } from "./device-kinds.ts";
 import { type LocatedOwner, osdsOn, type ReadDevice, relativesOf } from "./device-owners.ts";
 import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
@@ -102,7 +102,8 @@ export async function judge(
   return { ...judgement, ...(role && { role }), ...(marks.length > 0 && { marks }) };
 }
 
-async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevice> {
+/** Reads the identity and the content of a device. Call it inside `readInTurn`. I/O errors are thrown. */
+export async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevice> {
   const { path, bytes } = device;
   const store = await readIdentity(path);
   const found = await contentOf(path, bytes);
@@ -111,7 +112,7 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   // `ceph-bluestore-tool repair` can restore the label at the start of the disk.
   if (store.label !== null && store.isCopy && !isKnown) {
     const text = `an OSD (BlueStore) whose label at the start of the disk is missing: ${describeLabel(store.label)}`;
-    return { device, store, content: { kind: "other", text } };
+    return { device, store, content: { kind: labelKind(store.label), text } };
   }
   // blkid is skipped if both ends of the disk contain only zeros. Reading the two ends is faster than starting a blkid
   // process for each disk.
@@ -141,6 +142,8 @@ async function signatureOf(path: string, deps: DiskDeps): Promise<Content | unde
   if (found.length === 0) return undefined;
   const type = /^(?:TYPE|PTTYPE)=([A-Za-z0-9_-]{1,40})$/m.exec(stdout)?.[1];
   if (type === undefined) return { kind: "other", text: "a signature" };
+  // blkid also finds the second header of a LUKS2 device whose first header is damaged.
+  if (type === "crypto_LUKS") return { kind: "luks", text: "an encrypted device (LUKS)" };
   const isVolumeMember = type === "linux_raid_member" || type.startsWith("LVM");
   return { kind: isVolumeMember ? "volume-member" : "other", text: descriptions[type] ?? type };
 }

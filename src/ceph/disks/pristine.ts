@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { describeLabel, labelBytes, parseBluestoreLabel } from "./bluestore-label.ts";
+import { describeLabel, labelBytes, labelKind, parseBluestoreLabel } from "./bluestore-label.ts";
 import { type Content, signatureIn, signatureOffsets } from "./signature.ts";
 import { withoutMark } from "./zeroing/mark.ts";
 
@@ -33,7 +33,8 @@ export async function contentOf(path: string, bytes: number): Promise<Content | 
     if (!samples.has(offset)) samples.set(offset, await readAt(device, offset));
   }
   const label = parseBluestoreLabel(await readAt(device, 0, labelBytes));
-  if (label !== undefined) return { kind: "other", text: `an OSD (BlueStore): ${describeLabel(label)}` };
+  if (label !== undefined)
+    return { kind: labelKind(label), text: `an OSD (BlueStore): ${describeLabel(label)}` };
   return signatureIn(samples) ?? { kind: "unknown", text: `data at byte ${first}` };
 }
 

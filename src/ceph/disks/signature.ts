@@ -3,10 +3,18 @@ import type { Buffer } from "node:buffer";
 /** The samples that were read from a device: 512 bytes at each offset. */
 export type Samples = ReadonlyMap<number, Buffer>;
 
+/** The kinds of content that can be a part of a cluster's data. An encrypted OSD shows only its LUKS header. */
+export const clusterDataKinds = ["osd", "db", "wal", "luks", "backup"] as const;
+
 /** What a device holds. */
 export interface Content {
   /** A `volume-member` belongs to LVM or to a RAID array. `unknown` is data without a known signature. */
-  readonly kind: "partition-table" | "volume-member" | "unknown" | "other";
+  readonly kind:
+    | (typeof clusterDataKinds)[number]
+    | "partition-table"
+    | "volume-member"
+    | "unknown"
+    | "other";
   /** A description for the operator, such as `swap space` or `data at byte 512`. */
   readonly text: string;
 }
@@ -29,13 +37,14 @@ interface Magic {
  * each format's documentation.
  */
 const magics: readonly Magic[] = [
-  { what: "an OSD (BlueStore)", sample: 0, at: 0, bytes: "bluestore block device" },
-  { what: "an encrypted device (LUKS)", sample: 0, at: 0, bytes: "LUKS\xba\xbe" },
+  { what: "an OSD (BlueStore)", kind: "osd", sample: 0, at: 0, bytes: "bluestore block device" },
+  { what: "an encrypted device (LUKS)", kind: "luks", sample: 0, at: 0, bytes: "LUKS\xba\xbe" },
   { what: "an LVM physical volume", kind: "volume-member", sample: 512, at: 0, bytes: "LABELONE" },
   { what: "a GPT partition table", kind: "partition-table", sample: 512, at: 0, bytes: "EFI PART" },
   { what: "an xfs file system", sample: 0, at: 0, bytes: "XFSB" },
   {
     what: "a file system for backups, which may be the only copy of a cluster's data",
+    kind: "backup",
     sample: 1024,
     at: 120,
     bytes: backupLabel,

@@ -85,7 +85,7 @@ describe("what is on a device", () => {
   it("knows an OSD", async () => {
     const label = Buffer.from("bluestore block device\n71e344ef-0f99-476e-8dc4-98d6add72b2a\n");
     expect(await contentOf(await device(0, label), bytes)).toEqual({
-      kind: "other",
+      kind: "osd",
       text: "an OSD (BlueStore)",
     });
   });
