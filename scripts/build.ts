@@ -16,7 +16,7 @@ import {
 import { basename, dirname, join, relative } from "node:path";
 import { buildFile } from "#version/build.ts";
 import manifest from "../package.json" with { type: "json" };
-import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
+import { bundlePage, bundleProgram, bundleScript } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
 import { checkoutBuild } from "./build/checkout-build.ts";
 import { helperScripts } from "./build/helper-scripts.ts";
@@ -42,8 +42,8 @@ try {
   const metafiles = await Promise.all([
     bundleProgram("src/cli/main.ts", at("microceph.js")),
     bundleProgram("src/node/main.ts", at("microcephd.js")),
-    bundleStart(at("microceph.cjs")),
-    bundleStart(at("microcephd.cjs")),
+    bundleScript("src/start/main.ts", at("microceph.cjs")),
+    bundleScript("src/start/main.ts", at("microcephd.cjs")),
     bundlePage(work),
   ]);
   const copied = assets();

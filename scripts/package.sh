@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint] | image] [--node ARCHITECTURE=PATH…] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
+# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint] | image | stick [--package FILE]] [--node ARCHITECTURE=PATH…] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
 set -eu
 here=$(dirname "$0")
 command -v dpkg-deb >/dev/null 2>&1 || {
@@ -11,7 +11,7 @@ command -v dpkg-deb >/dev/null 2>&1 || {
   exit 3
 }
 sh "$here/setup.sh" --quiet --without-packages
-case "${1:-}" in snap | image)
+case "${1:-}" in snap | image | stick)
   kind=$1
   shift
   exec node "$here/package-$kind.ts" "$@"

@@ -52,11 +52,11 @@ export async function bundleProgram(entry: string, outfile: string): Promise<Met
   return metafile;
 }
 
-/** Bundle what starts a program. */
-export async function bundleStart(outfile: string): Promise<Metafile> {
+/** Bundles a script that Node.js runs directly. */
+export async function bundleScript(entry: string, outfile: string): Promise<Metafile> {
   const { metafile } = await build({
     ...shared,
-    entryPoints: ["src/start/main.ts"],
+    entryPoints: [entry],
     outfile,
     metafile: true,
   });

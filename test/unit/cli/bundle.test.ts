@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import type { Metafile } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { bundleProgram, bundleStart } from "#scripts/build/bundle.ts";
+import { bundleProgram, bundleScript } from "#scripts/build/bundle.ts";
 import { makeCache } from "#scripts/build/cache.ts";
 import { runServer } from "../api/running-server.ts";
 import { freshStatus, StubOperations } from "../api/stub-operations.ts";
@@ -21,7 +21,7 @@ const file = (suffix: string): string => join(directory, `microceph.${suffix}`);
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "mc-cli-"));
   program = join(directory, "microceph.cjs");
-  await bundleStart(program);
+  await bundleScript("src/start/main.ts", program);
   const { inputs } = await bundleProgram("src/cli/main.ts", file("js"));
   bundled = inputs;
   makeCache(file("js"), ["--state-dir", join(directory, "none"), "status", "--help"]);

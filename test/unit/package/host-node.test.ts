@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { bundleStart } from "#scripts/build/bundle.ts";
+import { bundleScript } from "#scripts/build/bundle.ts";
 import { checkout } from "#scripts/lab/layout.ts";
 
 let directory: string;
@@ -72,7 +72,7 @@ describe.each(["microceph", "microcephd"])("%s", (program) => {
 
 it.each(["24.12.0", "26.9.1"])("a program refuses Node %s before it compiles its source", async (version) => {
   const [program, preload] = [join(directory, "program.cjs"), join(directory, "old.cjs")];
-  await bundleStart(program);
+  await bundleScript("src/start/main.ts", program);
   writeFileSync(join(directory, "program.js"), "syntax of the future");
   writeFileSync(preload, `Object.defineProperty(process.versions, "node", { value: "${version}" });`);
   expect(start(process.execPath, "--require", preload, program)).toMatchObject(

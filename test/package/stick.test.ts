@@ -1,0 +1,185 @@
+// The USB stick in emulated PCs with Secure Boot. MICROCEPH_TRIAL_STICK names an image that has already been built.
+import { randomUUID } from "node:crypto";
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { bluestoreLabel, luksHeader, raidSuperblock } from "#test/support/store-marks.ts";
+import { type Disk, tool, UefiMachine } from "./support/uefi-machine.ts";
+
+const timeout = 3_600_000;
+const mib = 2 ** 20;
+const work = mkdtempSync("/var/tmp/microceph-stick-");
+let image = process.env.MICROCEPH_TRIAL_STICK ?? "";
+
+beforeAll(async () => {
+  await run("sh", [join(checkout, "scripts/vm/uefi.sh")], { deadlineMs: timeout });
+  if (image !== "") return;
+  const build = [
+    join(checkout, "scripts/package-stick.ts"),
+    "--package",
+    process.env.MICROCEPH_TRIAL_DEB ?? "",
+  ];
+  await run(process.execPath, build, { deadlineMs: timeout });
+  [image = ""] = globSync(join(checkout, "dist/packages/microceph-stick_*.img"));
+}, timeout);
+afterAll(() => rmSync(work, { recursive: true }));
+
+/** A directory for one machine, with a stick on which the owner has saved a public key with Notepad. */
+async function prepare(name: string) {
+  const directory = join(work, name);
+  mkdirSync(directory);
+  const stick: Disk = { file: join(directory, "stick.img"), bus: "usb" };
+  await run("cp", [image, stick.file], { deadlineMs: timeout });
+  await tool("bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", join(directory, "id")]);
+  const saved = join(directory, "My key.pub.txt");
+  writeFileSync(saved, `\ufeff${readFileSync(join(directory, "id.pub"), "utf8").trim()}\r\n`, "utf16le");
+  await tool("bin/mcopy", ["-i", `${stick.file}@@1M`, saved, "::"]);
+  const disk = async (serial: string, bus: Disk["bus"], gb: number, contents: [number, Buffer][] = []) => {
+    const file = join(directory, `${serial}.img`);
+    await using handle = await open(file, "w");
+    await handle.truncate(gb * 1e9);
+    for (const [offset, bytes] of contents) await handle.write(bytes, 0, bytes.length, offset);
+    return { file, bus };
+  };
+  return { directory, stick, disk, start: (...disks: Disk[]) => UefiMachine.start(directory, disks) };
+}
+
+const writeTimes = (disks: Disk[]) => disks.map(({ file }) => statSync(file, { bigint: true }).mtimeNs);
+
+describe("a blank machine with one NVMe disk", { timeout }, () => {
+  let machine: Awaited<ReturnType<typeof prepare>>;
+  let nvme: Disk;
+
+  it("installs without a key press, and powers off", async () => {
+    machine = await prepare("blank");
+    nvme = await machine.disk("only", "nvme", 80);
+    await using pc = await machine.start(machine.stick, nvme);
+    const list = await pc.sees("The installation on /dev/nvme0n1 begins");
+    expect(list).toContain(
+      "1. SSD /dev/nvme0n1 (QEMU NVMe Ctrl, 80 GB, serial number only)\n     It is blank.",
+    );
+    expect(list).not.toContain("/dev/sda");
+    await pc.sees("is installed");
+    await pc.powersOff();
+  });
+
+  it("starts the installed system although the stick is still there, and stores data on the rest of the disk", async () => {
+    await using pc = await machine.start(machine.stick, nvme);
+    expect(await pc.ssh("od -An -j4 -tu1 /sys/firmware/efi/efivars/SecureBoot-*")).toBe("1");
+    expect(await pc.ssh("systemctl is-system-running --wait || systemctl --failed")).toBe("running");
+    expect(await pc.ssh("hostname")).toMatch(/^microceph-[0-9a-f]{6}$/);
+    expect(await pc.ssh("cut -d: -f2 /etc/shadow | tr -d '!*\\n'")).toBe("");
+    expect(await pc.ssh("ls /var/cache/microceph-mesh")).toMatch(/^\S+\.deb$/);
+    const sources = await pc.ssh("apt-get --print-uris update | cut -d/ -f3 | sort -u");
+    expect(sources.split("\n")).toEqual(["deb.debian.org", "security.debian.org"]);
+    await pc.ssh("until microceph mesh status; do sleep 2; done; microceph cluster bootstrap");
+    expect(await pc.ssh("microceph disk list")).toContain("only_1-part3");
+    await pc.ssh("microceph disk add /dev/nvme0n1p3 && microceph pool create data");
+    await pc.ssh("echo kept | rados -p data put object - && sync");
+  });
+
+  it("keeps the OSD in a reinstallation, and asks before it erases the monitor", async () => {
+    const osdSum = async () =>
+      await run("sh", ["-c", `dd if=${nvme.file} bs=1M skip=61035 count=2048 | cksum`], {
+        deadlineMs: timeout,
+      });
+    const [sum, times] = [await osdSum(), writeTimes([nvme])];
+    await using pc = await machine.start(machine.stick, nvme);
+    await pc.answers("Reinstall MicroCeph Mesh", "\u000e");
+    const list = await pc.answers("Type the number", "1");
+    expect(list).toMatch(/nvme0n1p3 holds an OSD \(BlueStore\): osd\.1 of the Ceph cluster/);
+    expect(await pc.answers("type: erase", "erase")).toContain("/dev/nvme0n1p3 is kept.");
+    expect(await pc.answers("type: erase cluster state", "yes")).toContain("/dev/nvme0n1p2: a monitor");
+    await pc.answers("Type the number", "1");
+    expect(writeTimes([nvme])).toEqual(times);
+    await pc.answers("type: erase", "erase");
+    await pc.answers("type: erase cluster state", "erase cluster state");
+    await pc.sees("is installed");
+    await pc.powersOff();
+    expect(await osdSum()).toEqual(sum);
+  });
+});
+
+describe("a machine with Windows on an AHCI disk, and with decoys", { timeout }, () => {
+  let machine: Awaited<ReturnType<typeof prepare>>;
+  let windows: Disk;
+  let decoys: Disk[];
+  let times: bigint[];
+
+  beforeAll(async () => {
+    machine = await prepare("windows");
+    const { disk, directory } = machine;
+    const ntfs = await disk("ntfs", "ahci", 0.016);
+    await tool("sbin/mkntfs", ["--force", "--fast", "--quiet", ntfs.file]);
+    windows = await disk("windows", "ahci", 40, [[117 * mib, readFileSync(ntfs.file)]]);
+    const types = ["E3C9E316-0B5C-4DB8-817D-F92DF00215AE", "EBD0A0A2-B9E5-4433-87C0-68B6B72699C7"];
+    const table = `label: gpt\nsize=100MiB, type=uefi\nsize=16MiB, type=${types[0]}\ntype=${types[1]}\n`;
+    await tool("sbin/sfdisk", ["--wipe", "never", windows.file], table);
+    await tool("bin/mformat", ["-i", `${windows.file}@@1M`, "-T", "204800", "-F", "::"]);
+
+    const [backup, debian] = [await disk("backup", "usb", 31), await disk("debian", "nvme", 31)];
+    await tool("sbin/mke2fs", ["-t", "ext4", "-L", "microceph-backup", backup.file, "64M"]);
+    const osd = join(directory, "debian/var/lib/microceph/data/osd/ceph-4");
+    mkdirSync(osd, { recursive: true });
+    writeFileSync(join(osd, "osd-backing.img"), "data");
+    await tool("sbin/mke2fs", ["-t", "ext4", "-d", join(directory, "debian"), debian.file, "64M"]);
+    const db = await disk("db", "nvme", 31, [[mib, bluestoreLabel(randomUUID(), "bluefs db")]]);
+    await tool("sbin/sfdisk", ["--wipe", "never", db.file], "label: gpt\nstart=1MiB\n");
+    decoys = [
+      await disk("osd", "nvme", 31, [[0, bluestoreLabel(randomUUID())]]),
+      await disk("copy", "nvme", 31, [[1024 * mib, bluestoreLabel(randomUUID())]]),
+      await disk("wal", "nvme", 31, [[0, bluestoreLabel(randomUUID(), "bluefs wal")]]),
+      await disk("luks", "nvme", 31, [[0, luksHeader(randomUUID())]]),
+      await disk("raid", "nvme", 31, [[4096, raidSuperblock(4096)]]),
+      await disk("blank", "nvme", 31),
+      ...[db, backup, debian],
+    ];
+    times = writeTimes(decoys);
+  }, timeout);
+  const start = () => machine.start(machine.stick, windows, ...decoys);
+
+  it("waits for a person, and refuses every disk that may hold a cluster's data", async () => {
+    await using pc = await start();
+    const list = await pc.answers("Type the number", "");
+    expect(list).not.toContain("seconds");
+    const entry = (serial: string) =>
+      list.split("\n\n").find((one) => one.includes(`number ${serial})`)) ?? "";
+    const refused = decoys
+      .map(({ file }) => /(\w+)\.img$/.exec(file)?.[1] ?? "")
+      .filter((one) => entry(one).includes("cannot be used"));
+    expect(refused).toEqual(["osd", "copy", "wal", "luks", "db", "backup"]);
+    const choose = (serial: string) => pc.answers("Type the number", `${Number.parseInt(entry(serial), 10)}`);
+
+    for (const [serial, loss] of Object.entries({
+      debian: "osd.4, whose data is in a file",
+      raid: "cannot be inspected",
+    })) {
+      await choose(serial);
+      await pc.answers("type: erase", "erase");
+      expect(await pc.answers("type: erase cluster state", "erase")).toContain(loss);
+    }
+    await choose("windows");
+    await pc.answers("type: erase", " Erase ");
+    await pc.sees("Step 2 of 4");
+  });
+
+  it.each(["Step 3 of 4", "Step 4 of 4", "is installed"])(
+    "resumes unattended after a power cut, until: %s",
+    async (step) => {
+      await using pc = await start();
+      await pc.sees("continues in 30 seconds");
+      await pc.sees(step);
+    },
+  );
+
+  it("starts from its own disk, and has not written to any other", async () => {
+    await using pc = await machine.start(windows);
+    expect(await pc.ssh("lsblk --noheadings --raw --output PARTLABEL /dev/sda?")).toBe(
+      "microceph-efi\nmicroceph-system",
+    );
+    expect(writeTimes(decoys)).toEqual(times);
+  });
+});

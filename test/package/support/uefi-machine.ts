@@ -1,0 +1,135 @@
+// A PC with Secure Boot, operated through its serial console. It reaches no network, and only its SSH port is forwarded.
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, copyFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { waitUntil } from "#process/wait-until.ts";
+import { capture, run } from "#scripts/lab/run.ts";
+import { treesDirectory } from "#scripts/lab/trees.ts";
+import { acceleratorArguments, unpackedQemu } from "#scripts/vm/qemu.ts";
+import { freePort } from "#test/support/free-port.ts";
+
+const usr = join(treesDirectory(), "vm-uefi/usr");
+
+/** The command for a program that scripts/vm/uefi.sh has unpacked, such as `bin/mcopy`. */
+function unpacked(program: string, args: string[]): [string, string[]] {
+  const libraries = join(usr, "lib/x86_64-linux-gnu");
+  const loader = [join(libraries, "ld-linux-x86-64.so.2"), "--library-path", libraries];
+  return ["env", [`GCONV_PATH=${libraries}/gconv`, ...loader, join(usr, program), ...args]];
+}
+
+export function tool(program: string, args: string[], input = "") {
+  return run(...unpacked(program, args), { input, deadlineMs: 120_000 });
+}
+
+export interface Disk {
+  readonly file: string;
+  readonly bus: "usb" | "nvme" | "ahci";
+}
+
+function deviceArguments({ file, bus }: Disk, index: number): string[] {
+  const device = { usb: "usb-storage", nvme: "nvme", ahci: `ide-hd,bus=ahci${index}.0` }[bus];
+  return [
+    ...(bus === "ahci" ? ["-device", `ahci,id=ahci${index}`] : []),
+    ...["-drive", `file=${file},format=raw,if=none,id=disk${index},cache=unsafe,detect-zeroes=on`],
+    ...["-device", `${device},drive=disk${index},serial=${basename(file, ".img")},bootindex=${index}`],
+  ];
+}
+
+export class UefiMachine implements AsyncDisposable {
+  /** The console's output since the text that was last waited for. */
+  #unread = "";
+  readonly #qemu: ChildProcessWithoutNullStreams;
+  readonly #directory: string;
+  readonly #port: number;
+
+  private constructor(qemu: ChildProcessWithoutNullStreams, directory: string, port: number) {
+    this.#qemu = qemu;
+    this.#directory = directory;
+    this.#port = port;
+    for (const stream of [qemu.stdout, qemu.stderr]) {
+      stream.on("data", (chunk) => {
+        this.#unread += chunk;
+        appendFileSync(join(directory, "console.log"), chunk);
+      });
+    }
+  }
+
+  /** Starts a machine with new firmware settings. It tries to boot the disks in their order. */
+  static async start(directory: string, disks: Disk[]) {
+    const [variables, port] = [join(directory, "variables.fd"), await freePort()];
+    copyFileSync(join(usr, "share/OVMF/OVMF_VARS_4M.ms.fd"), variables);
+    const [program, ...args] = [
+      ...unpackedQemu(),
+      ...acceleratorArguments("tcg"),
+      ...["-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-m", "3072"],
+      ...["-drive", `if=pflash,format=raw,readonly=on,file=${usr}/share/OVMF/OVMF_CODE_4M.ms.fd`],
+      ...["-drive", `if=pflash,format=raw,file=${variables}`],
+      ...["-netdev", `user,id=lan,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:22`],
+      ...["-device", "e1000e,netdev=lan,romfile=", "-device", "qemu-xhci"],
+      ...["-display", "none", "-serial", "stdio", "-monitor", `unix:${directory}/monitor,server=on,wait=off`],
+      ...disks.flatMap(deviceArguments),
+    ];
+    return new UefiMachine(spawn(program, args), directory, port);
+  }
+
+  /** Waits for a text on the console, and returns what came before it. */
+  async sees(text: string): Promise<string> {
+    const hasEnded = () =>
+      this.#qemu.exitCode !== null || this.#unread.includes("The installation has stopped");
+    await waitUntil(
+      `the text "${text}"`,
+      async () => this.#unread.includes(text) || hasEnded() || undefined,
+      {
+        deadlineMs: 1_500_000,
+        intervalMs: 20,
+      },
+    );
+    const at = this.#unread.indexOf(text);
+    if (at < 0) throw new Error(`The console did not show "${text}":\n${this.#unread.slice(-3000)}`);
+    const before = this.#unread.slice(0, at);
+    this.#unread = this.#unread.slice(at + text.length);
+    return before.replaceAll("\r", "");
+  }
+
+  async answers(prompt: string, line: string): Promise<string> {
+    const before = await this.sees(prompt);
+    this.#qemu.stdin.write(`${line}\r`);
+    return before;
+  }
+
+  /** Runs a command as root with the key `id` in the machine's directory, as soon as the SSH server answers. */
+  async ssh(command: string): Promise<string> {
+    const options = [
+      "StrictHostKeyChecking=no",
+      "UserKnownHostsFile=/dev/null",
+      "BatchMode=yes",
+      "ConnectTimeout=30",
+    ];
+    const args = ["-F", "none", "-i", join(this.#directory, "id"), "-p", `${this.#port}`];
+    const attempt = (line: string) =>
+      capture(
+        ...unpacked("bin/ssh", [...args, ...options.flatMap((one) => ["-o", one]), "root@127.0.0.1", line]),
+        {
+          deadlineMs: 1_500_000,
+        },
+      );
+    await waitUntil("the SSH server", async () => (await attempt("true")).exitCode === 0 || undefined, {
+      deadlineMs: 900_000,
+      intervalMs: 3000,
+    });
+    const { exitCode, stdout, stderr } = await attempt(command);
+    if (exitCode !== 0) throw new Error(`${command} exited with ${exitCode}:\n${stdout}${stderr}`);
+    return stdout.trim();
+  }
+
+  async powersOff(): Promise<void> {
+    if (this.#qemu.exitCode === null && this.#qemu.signalCode === null) await once(this.#qemu, "exit");
+  }
+
+  /** Cuts the power. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#qemu.kill("SIGKILL");
+    await this.powersOff();
+  }
+}
