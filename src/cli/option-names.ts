@@ -9,6 +9,7 @@ const renamed: Readonly<Record<string, string>> = {
   dbdev: "db-device",
   node: "target",
   of: "name",
+  to: "mail",
   path: "spec",
   quota_bytes: "quota",
   read_only_users: "read-only",

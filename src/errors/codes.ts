@@ -136,7 +136,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "The requested object does not exist.",
     remedy:
-      "Check the name. `microceph mesh status` lists the nodes; other objects have a `list` command, such as `microceph pool list`.",
+      "Check the name. `microceph find` searches for files, `microceph mesh status` lists the nodes, and other objects have a `list` command.",
   },
   AMBIGUOUS_NODE: {
     http: 409,
@@ -812,7 +812,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "A step of entering or exiting maintenance was refused or failed.",
     remedy:
-      "Fix the step that failed, then run the command again. `--force` ignores failed checks, at your own risk.",
+      "Fix the step that failed, then run the command again. `--force` ignores failed checks, at your own risk. To switch off a cluster's only node, run `microceph cluster shutdown` instead.",
   },
   NO_RELEASE: {
     http: 409,

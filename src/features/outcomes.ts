@@ -479,7 +479,10 @@ const rules: { readonly [Name in PageChange]: Rule<Name> } = {
       const reason = skipped[0]?.reason ?? "the cluster lacks nothing that the backup has";
       if (access.length > 0) return partial(`No data was restored: ${reason}.`);
       return isIncomplete
-        ? failed("RESTORE_REFUSED", `nothing was restored: ${reason}`)
+        ? {
+            ...failed("RESTORE_REFUSED", `nothing was restored: ${reason}`),
+            hint: "Correct that cause, or restore under a name that is not in use.",
+          }
         : unchanged(`Nothing was restored: ${reason}.`);
     },
   },

@@ -53,6 +53,13 @@ export function useAnswer<T>(
   return state.key === key ? state : {};
 }
 
+/** The first defined value. A dialog keeps its subject's identity with it, while a name can pass to another object. */
+export function useFirst<T>(value: T | undefined): T | undefined {
+  const first = useRef(value);
+  first.current ??= value;
+  return first.current;
+}
+
 /** Reports the current step of long work. */
 export type Report = (step: string, percent?: number) => void;
 

@@ -44,6 +44,8 @@ labSuite("the charts and tasks of the web page", () => {
     cluster = new LabCluster(lab);
     const run = (...args: string[]): Promise<string> => cluster.run("n1", ...args);
     await run("cluster", "bootstrap");
+    // Otherwise n2 would need an approval as soon as the cluster stores data.
+    await run("mesh", "admission", "auto");
     await run("disk", "add", "loop,2G,3");
     smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
     const share = async (): Promise<void> => {
@@ -167,7 +169,7 @@ labSuite("the charts and tasks of the web page", () => {
     await web.inspect("snapshot-files");
     await restore.click();
     await web.submit();
-    const copy = await web.dialog.locator("b").innerText();
+    const copy = (await web.dialog.getByText(/^Restored to /).innerText()).replace(/^Restored to |\.$/g, "");
     expect(await smb.read("alice", "family", copy)).toBe("the original");
     expect(await smb.read("alice", "family", file)).toBe("encrypted by a virus");
     await web.closeDialog();

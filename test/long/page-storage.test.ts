@@ -69,7 +69,7 @@ rootSuite("storage on the web page", "block devices", () => {
 
     await web.choose(name, "Enlarge");
     await web.fill({ "New size": "8 MiB" });
-    expect(await web.trySubmit()).toContain("a smaller size would destroy its data");
+    expect(await web.trySubmit()).toContain("would destroy its data");
     await web.fill({ "New size": "500 GiB" });
     await web.sees(/offers 500.* GiB, but the cluster has space for only/, web.dialog);
     await web.inspect("virtual-disk-enlarge");
@@ -141,8 +141,8 @@ rootSuite("storage on the web page", "block devices", () => {
   it("warns before it creates a disk beyond the free space, and keeps the disk of a connected client", async () => {
     await openImages();
     await web.button("New virtual disk").click();
-    await web.fill({ Name: "laptop", "Size in GiB": "500" });
-    await web.sees(/offers 500.* GiB, but the cluster has space for only/, web.dialog);
+    await web.fill({ Name: "laptop", "Size in GiB": "500,5" });
+    await web.sees(/offers 50[01](?:\.5\d?)? GiB, but the cluster has space for only/, web.dialog);
     await web.closeDialog();
     expect(await host.sh("microceph connect linux laptop --pool vms --size 500G 2>&1")).toMatch(
       /Warning: The virtual disk offers 500/,
@@ -261,6 +261,38 @@ rootSuite("storage on the web page", "block devices", () => {
     };
     // The page rounds to a tenth of a GiB.
     await expect.poll(differenceMib, patiently).toBeLessThan(75);
+  });
+
+  it("deletes nothing that got its name while the dialog was open", async () => {
+    const refusalOf = async (phrase: string): Promise<string | null> => {
+      await web.dialog.getByLabel(`Type “${phrase}” to confirm`).fill(phrase);
+      const refusal = await web.trySubmit();
+      await web.closeDialog();
+      return refusal;
+    };
+    await web.go("Shares");
+    await web.choose("Plain", "Remove");
+    await web.dialog.getByText("Delete the files").click();
+    await host.sh(`microceph share rename Plain Älter --yes; microceph share rename "Zoë Docs" Plain --yes`);
+    expect(await refusalOf("delete Plain")).toContain("is now the name of another share");
+    expect(await smb.run("alice", "Plain", "ls")).toContain("New");
+
+    await web.go("History");
+    await web.go("Shares");
+    await web.choose("Plain", "Empty recycle bin");
+    await web.dialog.getByLabel("to confirm").fill("empty bin");
+    await web.dialog.locator("[type=submit]:enabled").waitFor();
+    await host.sh("microceph share remove Plain; microceph share rename Älter Plain --yes");
+    expect(await refusalOf("empty bin")).toContain("is now the name of another share");
+
+    await host.sh("microceph s3 bucket create twice --owner app");
+    await web.go("Buckets");
+    await web.choose("twice", "Delete");
+    await web.sees("The bucket contains", web.dialog);
+    await web.dialog.getByLabel("Delete all objects").check();
+    await host.sh("microceph s3 bucket remove twice; microceph s3 bucket create twice --owner app");
+    expect(await refusalOf("delete twice and its objects")).toContain("is now the name of another bucket");
+    expect(await host.json("s3 bucket show twice")).toMatchObject({ name: "twice" });
   });
 
   it("does not offer the new disk of a replacement as empty", async () => {

@@ -83,7 +83,8 @@ interface Labelled {
 interface FieldProps extends Labelled {
   /** The fields of the request that get this value, separated by spaces, besides `name`. */
   readonly sends?: string;
-  readonly type?: "text" | "password" | "email" | "url" | "number" | "search" | "time";
+  /** A `count` is text with only digits. The browser's own type for numbers drops a comma, so that 1,5 becomes 15. */
+  readonly type?: "text" | "password" | "email" | "url" | "count" | "search" | "time";
   readonly optional?: boolean;
   /** The initial text. */
   readonly value?: string | undefined;
@@ -113,7 +114,12 @@ export function Field({
       <input
         id={id}
         // The types of Preact tie each input type to its own set of ARIA roles.
-        type={type as "text"}
+        type={type === "count" ? "text" : (type as "text")}
+        {...(type === "count" && {
+          inputMode: "numeric",
+          pattern: String.raw`\s*\d+\s*`,
+          title: "A whole number",
+        })}
         required={!optional}
         defaultValue={value}
         autocapitalize="none"

@@ -14,6 +14,7 @@ import { Choice, Field, type Fields, Select } from "../kit/form.tsx";
 import { ConfirmDialog, type Ending, FormDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card, Details, Empty, Lines, Notice, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
+import { typedSize } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { Overcommit } from "./overcommit.tsx";
 import { ShareSessions } from "./share-sessions.tsx";
@@ -159,13 +160,15 @@ export function Connect({ initial = "files" }: { readonly initial?: LinuxStorage
   const [kind, setKind] = useState<ClientKind>("linux");
   const [storage, setStorage] = useState(initial);
   const [gibibytes, setGibibytes] = useState("10");
-  const diskBytes = Math.round(Number(gibibytes) * 1024 ** 3);
+  const diskBytes = typedSize(gibibytes) ?? typedSize(`${gibibytes.trim()} GiB`);
   const fileSystems = useAnswer(() => call("fileSystems", {}), 60).value ?? [];
   const shares = useAnswer(() => call("shares", {}), 60).value;
   const hasFiles = kind === "linux" ? storage === "files" : kind === "proxmox" || kind === "kubernetes";
   const connect = async (fields: Fields, report: Report): Promise<Ending> => {
     const name = fields.text("name");
     const files = { folder: fields.text("folder") || name, mount: fields.text("mount") || `/mnt/${name}` };
+    if (kind === "linux" && storage === "disk" && diskBytes === undefined)
+      throw Refusal.at("size", "enter a number, such as 500 or 1.5");
     const disk = { size: diskBytes };
     report("creating the storage and the key");
     const linux = kind === "linux" && (storage === "files" ? files : disk);
@@ -229,8 +232,14 @@ export function Connect({ initial = "files" }: { readonly initial?: LinuxStorage
       )}
       {kind === "linux" && storage === "disk" && (
         <>
-          <Field label="Size in GiB" name="size" type="number" value={gibibytes} onInput={setGibibytes} />
-          <Overcommit image={{ data_pool: "images", bytes: diskBytes, used_bytes: 0 }} />
+          <Field
+            label="Size in GiB"
+            name="size"
+            inputMode="decimal"
+            value={gibibytes}
+            onInput={setGibibytes}
+          />
+          <Overcommit image={{ data_pool: "images", bytes: diskBytes ?? 0, used_bytes: 0 }} />
         </>
       )}
     </FormDialog>

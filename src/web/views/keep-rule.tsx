@@ -21,7 +21,7 @@ export function KeepFields({
             key={unit}
             label={unitNames[unit].replace(/^./, (letter) => letter.toUpperCase())}
             name={`keep-${unit}`}
-            type="number"
+            type="count"
             value={countOf(rule, unit) ?? "0"}
           />
         ))}
@@ -29,11 +29,11 @@ export function KeepFields({
   );
 }
 
-/** Throws a Refusal if a number is negative, or if the rule would keep nothing. */
+/** Throws a Refusal if the rule would keep nothing. */
 export function keepRuleOf(fields: Fields): string {
   const counts = allUnits.map((unit) => ({ unit, count: Number(fields.text(`keep-${unit}`)) }));
-  if (counts.some(({ count }) => count < 0) || counts.every(({ count }) => count === 0)) {
-    throw new Refusal("USAGE", "the numbers must not be negative, and at least one must be above zero");
+  if (counts.every(({ count }) => count === 0)) {
+    throw new Refusal("USAGE", "at least one of the numbers must be above zero");
   }
   return counts.flatMap(({ unit, count }) => (count > 0 ? [`${count}${unit}`] : [])).join();
 }

@@ -36,7 +36,10 @@ export function Nodes(): VNode {
   const reinstallationOf = ({ id }: MemberStatus): Incident | undefined =>
     incidents.find((one) => one.code === "HOST_REINSTALLED" && one.members?.includes(id));
   return (
-    <View title="Nodes" lead="Each node is one machine. Start maintenance before you switch a node off.">
+    <View
+      title="Nodes"
+      lead="Each node is one machine. Start maintenance before you switch one of several nodes off. To switch all nodes off, use Shut down under Updates and power."
+    >
       <Pending />
       <Card title="Nodes in the cluster">
         <Table

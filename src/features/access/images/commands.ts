@@ -9,7 +9,7 @@ import type { ImageGrowth, ImageRow } from "./contract.ts";
 const nameArgument = ["<image>", "POOL/NAME or POOL/NAMESPACE/NAME"] as const;
 
 export const commands: CliCommand[] = [
-  command("image", "List, enlarge and delete images (virtual disks)"),
+  command("image", "List, enlarge and delete images (virtual disks); `connect` creates one for a client"),
 
   command("image list", "List the images of all pools, with their sizes and use").list(
     async ({ client, print }) => {

@@ -88,7 +88,7 @@ export const growImage: Handler<"growImage"> = async (request, { daemon, cluster
   if (request.size < previous) {
     throw new MicrocephError(
       "USAGE",
-      `the image ${name} already has ${formatBytes(previous)}, and a smaller size would destroy its data`,
+      `the image ${name} already has ${formatBytes(previous)}, and the smaller size of ${formatBytes(request.size)} would destroy its data`,
       { field: "size" },
     );
   }

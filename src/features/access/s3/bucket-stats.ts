@@ -49,7 +49,7 @@ export function bucketRow({ bucket, tenant, owner, usage, bucket_quota: quota }:
 
 export function bucketDetails(stats: BucketStats): S3BucketDetails {
   const { quota_bytes = null, quota_objects = null, ...row } = bucketRow(stats);
-  return { ...row, versioning: versioningOf(stats), quota_bytes, quota_objects };
+  return { ...row, instance: stats.marker, versioning: versioningOf(stats), quota_bytes, quota_objects };
 }
 
 function versioningOf(stats: BucketStats): S3BucketDetails["versioning"] {

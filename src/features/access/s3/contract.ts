@@ -77,7 +77,9 @@ export const measuredUploads = z.object({
   last_activity: text.nullable().describe("when an upload last began or received a part"),
 });
 export type MeasuredUploads = Shape<typeof measuredUploads>;
+const instance = z.string().max(256).optional();
 const s3BucketDetails = s3Bucket.extend({
+  instance: instance.describe("distinguishes the bucket from earlier and later buckets with its name"),
   uploads: measuredUploads.optional().describe("the unfinished uploads, if a gateway has measured them"),
   versioning: z.enum(["off", "enabled", "suspended", "unknown"]),
   quota_bytes: z.number().nullable(),
@@ -241,7 +243,10 @@ export const s3Endpoints = {
   removeS3Bucket: {
     summary: "Remove a bucket; a bucket with objects requires purge_data. Job result: {name}",
     params: s3BucketParams,
-    body: z.strictObject({ purge_data: flag("also delete all objects and their earlier versions") }),
+    body: z.strictObject({
+      purge_data: flag("also delete all objects and their earlier versions"),
+      instance: instance.describe("the bucket's `instance`; another bucket with this name is then refused"),
+    }),
     result: z.object({ name: z.string() }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -2,7 +2,7 @@ import { daemonPid } from "#ceph/daemons/deps.ts";
 import { isGuest } from "#control/monitors/origin.ts";
 import { deployedDaemons } from "#control/services/placed-daemons.ts";
 import { desiredSpec } from "#control/services/service-kind.ts";
-import { isMicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { certificateKey } from "#features/cluster/certificates/gateway-store.ts";
 import { publishedPrograms } from "#features/cluster/restarts/member-programs.ts";
 import { gatewayFaultConditions } from "#features/cluster/restarts/version-conditions.ts";
@@ -142,12 +142,18 @@ export const feature: Feature<typeof s3Endpoints> = {
         bucket,
         change,
       ),
-    removeS3Bucket: async ({ bucket, purge_data }, call) =>
-      call.start(
-        removeBucketJob,
-        await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data, (stats) =>
-          measureUploads(call, stats),
-        ),
-      ),
+    removeS3Bucket: async ({ bucket, purge_data, instance }, call) => {
+      const removal = await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data, (stats) =>
+        measureUploads(call, stats),
+      );
+      if (instance === undefined || instance === removal.marker) return call.start(removeBucketJob, removal);
+      throw new MicrocephError(
+        "NAME_TAKEN",
+        `nothing was deleted, because ${bucket} is now the name of another bucket`,
+        {
+          hint: "Check what that bucket contains, and then begin again.",
+        },
+      );
+    },
   },
 };

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { authorityIn } from "#features/cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "#features/cluster/certificates/gateway-store.ts";
-import { say, toSee, withCommand } from "#health/text.ts";
+import { run, say, toSee, withCommand, worded } from "#health/text.ts";
 import { hostPort } from "#ids/host-port.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob } from "#node/define-job.ts";
@@ -249,7 +249,10 @@ function refusal(error: unknown, user: string): MicrocephError | null {
   const message = error.message;
   if (/no user info saved|user does not exist/.test(message))
     return new MicrocephError("NOT_FOUND", `there is no S3 user ${user}`, {
-      hint: toSee("the users", "open", { words: ["s3", "user", "list"] }),
+      hint: worded(
+        say`to see the users, ${run("open", { words: ["s3", "user", "list"] })}. To create this one, ${run("open", { words: ["s3", "user", "add", user] })}`,
+        toSee("the users", "open", { words: ["s3", "user", "list"] }),
+      ),
     });
   if (/user: .+ exists/s.test(message))
     return new MicrocephError("NAME_TAKEN", `the S3 user ${user} already exists`);

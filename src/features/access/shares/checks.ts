@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Shape } from "#api/contract/shape.ts";
 import { tolerate } from "#ceph/command/arguments.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
@@ -34,6 +35,7 @@ import {
   findShare,
   freeId,
   idOfShare,
+  instanceOfShare,
   isIdInUse,
   isSameName,
   pseudoPathOf,
@@ -54,7 +56,7 @@ import {
   subvolumeSnapshots,
 } from "#features/storage/share-volumes/subvolumes.ts";
 import { refuseSnapshotsInUse } from "#features/storage/snapshots/share-guard.ts";
-import { mayRun, mention, say, toSee, withCommand, worded } from "#health/text.ts";
+import { mayRun, mention, run, say, toSee, withCommand, worded } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { Call } from "#node/call.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
@@ -64,7 +66,7 @@ import { pathsOf } from "#node/runtime-of.ts";
 import { specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { formatFor } from "#version/formats.ts";
 import { chooseFileSystem } from "./choose-file-system.ts";
-import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
+import type { CreateShareRequest, removeShareRequest, SetShareRequest } from "./contract.ts";
 import { formerBinSeconds } from "./former-bins.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import type { ShareRemoval } from "./jobs.ts";
@@ -80,10 +82,18 @@ const maxShares = 1_000;
 type Request = Pick<Call, "cluster" | "ceph" | "signal">;
 
 /** Throws NOT_FOUND. */
-export function shareNamed(cluster: ReadsDocument, name: string): Share {
+export function shareNamed(cluster: ReadsDocument, name: string, instance?: string): Share {
   const share = findShare(cluster.document.view().services, name);
-  if (share !== undefined) return share;
-  throw noSuchShare(name);
+  if (share === undefined) throw noSuchShare(name);
+  if (instance === undefined || instance === instanceOfShare(share)) return share;
+  throw new MicrocephError(
+    "SHARE_CHANGED",
+    `nothing was changed, because ${name} is now the name of another share`,
+    {
+      hint: "Check what that share contains, and then begin again.",
+      data: { name },
+    },
+  );
 }
 
 /** The share that a job was started for, under its present name. Throws NOT_FOUND. */
@@ -121,7 +131,10 @@ export async function withOwnId(settings: ShareSettings, call: Request): Promise
 
 function noSuchShare(name: string): MicrocephError {
   return new MicrocephError("NOT_FOUND", `there is no share ${name}`, {
-    hint: toSee("the shares", "open", { words: ["share", "list"] }),
+    hint: worded(
+      say`to see the shares, ${run("open", { words: ["share", "list"] })}. With --removed, that command lists the removed shares whose files were kept`,
+      toSee("the shares", "open", { words: ["share", "list"] }),
+    ),
     data: { name },
   });
 }
@@ -339,12 +352,14 @@ export async function checkServable(
 
 /** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED, SNAPSHOT_IN_USE. */
 export async function checkRemoval(
-  request: { readonly name: string; readonly delete_files: boolean; readonly confirmed: boolean },
+  request: Shape<typeof removeShareRequest> & { readonly name: string },
   call: Request,
 ): Promise<ShareRemoval> {
-  const { name, delete_files: deleteFiles } = request;
-  const share = findShare(call.cluster.document.view().services, name);
-  if (share === undefined && !deleteFiles) throw noSuchShare(name);
+  const { name, delete_files: deleteFiles, instance } = request;
+  const mayBeRemoved = deleteFiles && instance === undefined;
+  const share = mayBeRemoved
+    ? findShare(call.cluster.document.view().services, name)
+    : shareNamed(call.cluster, name, instance);
   const located = share ?? (await keptFilesNamed(name, call));
   if (deleteFiles && !request.confirmed) {
     throw new MicrocephError(

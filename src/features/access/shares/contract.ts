@@ -88,8 +88,14 @@ const shareEndpoint = z.object({
 });
 export type ShareEndpoint = Shape<typeof shareEndpoint>;
 
+const instance = z.string().max(256).optional();
+const expectedInstance = instance.describe(
+  "the share's `instance`; another share with this name is then refused",
+);
+
 const shareRow = z.object({
   name: z.string(),
+  instance: instance.describe("distinguishes the share from earlier and later shares with its name"),
   fs: z.string(),
   path: z.string().describe("the share's directory in the file system"),
   writer: writer.describe("the protocol through which files can be changed"),
@@ -272,6 +278,7 @@ export const removeShareRequest = z.strictObject({
     "also delete all files of the share; this also works for a share that was removed earlier",
   ),
   confirmed: flag("agree to delete all its files"),
+  instance: expectedInstance,
 });
 
 /** The result of the jobs that change a share. */
@@ -400,7 +407,7 @@ export const shareEndpoints = {
   emptyRecycleBin: {
     summary: "Delete the files in a share's recycle bin",
     params: shareParams,
-    body: z.strictObject({ confirmed: flag("agree to delete these files") }),
+    body: z.strictObject({ confirmed: flag("agree to delete these files"), instance: expectedInstance }),
     result: z.object({ name: z.string(), unchanged: unchangedFlag }),
   },
   undeleteFile: {

@@ -153,8 +153,8 @@ export const feature: Feature<typeof shareEndpoints> = {
       checkRepair(share, consent);
       return join(repairShareJob, refOf(share));
     },
-    emptyRecycleBin: ({ name, confirmed }, { cluster, start }) => {
-      const share = shareNamed(cluster, name);
+    emptyRecycleBin: ({ name, confirmed, instance }, { cluster, start }) => {
+      const share = shareNamed(cluster, name, instance);
       if (confirmed) return start(emptyBinJob, { ...refOf(share), confirmedAt: cluster.deps.now() });
       throw new MicrocephError(
         "DATA_LOSS_UNCONFIRMED",

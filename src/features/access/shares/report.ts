@@ -26,6 +26,7 @@ import { admittedUsers, canWrite, squashOf, writerOf } from "#features/storage/s
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   idOfShare,
+  instanceOfShare,
   isImportInto,
   pseudoPathOf,
   sharesOf,
@@ -171,6 +172,7 @@ function shareRow(cluster: Member, common: Common, share: Share, reading: Readin
   const imported = common.outcomes.findLast(({ topic }) => isImportInto(share, topic.subject));
   return {
     name: share.name,
+    instance: instanceOfShare(share),
     fs: share.fs,
     path: share.path,
     writer: writerOf(share),

@@ -154,7 +154,7 @@ export const pageCalls = {
   createS3Bucket: change(["name", "owner", "set_up"]),
   configureS3Bucket: change(["bucket", "versioning", "quota_bytes", "quota_objects"]),
   abortS3Uploads: change(["bucket", "confirmed"], { confirm: () => "delete uploads" }),
-  removeS3Bucket: change(["bucket", "purge_data"], {
+  removeS3Bucket: change(["bucket", "purge_data", "instance"], {
     confirm: ({ bucket, purge_data }) => `delete ${bucket}${purge_data ? " and its objects" : ""}`,
   }),
 
@@ -192,7 +192,7 @@ export const pageCalls = {
   renameShare: change(["name", "new_name", "consent"]),
   repairShare: change(["name", "consent"]),
   undeleteFile: change(["name", "path"]),
-  emptyRecycleBin: change(["name", "confirmed"], { confirm: () => "empty bin" }),
+  emptyRecycleBin: change(["name", "confirmed", "instance"], { confirm: () => "empty bin" }),
   // `folder` and `to` are relative to the source and the share, and cannot name a file of the host.
   importShare: change(
     [
@@ -215,7 +215,7 @@ export const pageCalls = {
   failedImport: adminView("name"),
   homeFolders: view(),
   setHomeFolders: change(["enabled"]),
-  removeShare: change(["name", "delete_files", "confirmed"], {
+  removeShare: change(["name", "delete_files", "confirmed", "instance"], {
     confirm: ({ name, delete_files }) => `${delete_files ? "delete" : "remove"} ${name}`,
   }),
   users: view(),

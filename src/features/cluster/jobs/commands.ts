@@ -46,7 +46,7 @@ export const commands: CliCommand[] = [
 
   command(
     "jobs cancel",
-    "Cancel a removal, move, restore, upgrade or rolling restart at the next safe step, or dismiss the incident of a failed job",
+    "Cancel a removal, move, backup, restore, upgrade or rolling restart at the next safe step, or dismiss the incident of a failed job",
   )
     .argument("<id>", "job ID, or a unique prefix")
     .option("--target <node>", "member that runs the job (default: this node)")
@@ -104,11 +104,21 @@ function jobTable(jobs: readonly Job[]): Table {
   return {
     header: ["ID", "KIND", "STATE", "STARTED", "STEP"],
     rows: jobs.map((job) => [
-      ...[job.id.slice(0, 8), job.kind, job.state === "running" ? `${Math.round(job.progress)}%` : job.state],
+      ...[
+        job.id.slice(0, 8),
+        job.kind,
+        job.state === "running" ? `${Math.round(job.progress)}%` : stateText(job),
+      ],
       ...[moment(job.createdAt), job.error?.message ?? shortfallText(job) ?? job.step],
     ]),
     spare: ["STARTED"],
   };
+}
+
+/** The API, like MicroCeph's, calls a job a success if it has run to its end, and a failure if it was cancelled. */
+function stateText(job: Job): string {
+  const kind = outcomeOfJob(job)?.kind;
+  return kind === "failed" ? "failure" : kind === "cancelled" ? kind : job.state;
 }
 
 /** What a job that has succeeded has not achieved. */
@@ -119,12 +129,12 @@ function shortfallText(job: Job): string | undefined {
 }
 
 function jobText(job: Job): string {
-  const { id, kind, state, createdAt, updatedAt, step, result, error } = job;
+  const { id, kind, createdAt, updatedAt, step, result, error } = job;
   const shortfall = shortfallText(job);
   const rows = [
     ["Job", id],
     ["Kind", kind],
-    ["State", state],
+    ["State", stateText(job)],
     ["Started", createdAt],
     ["Last step", `${step} (${updatedAt})`],
     ...(error === null ? [] : [["Error", `${error.message} [${error.code}]`]]),

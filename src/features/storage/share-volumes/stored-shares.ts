@@ -26,6 +26,11 @@ export function idOfShare({ id, name }: ShareRef): string {
   return id ?? shareId(name);
 }
 
+/** Unlike the ID, this changes when a share is removed and created again. */
+export function instanceOfShare(share: ShareRef & { readonly createdAt: string }): string {
+  return `${idOfShare(share)}@${share.createdAt}`;
+}
+
 export function withId<Named extends ShareRef>(named: Named, id: string): Named {
   const { id: _, ...rest } = named;
   return (id === shareId(named.name) ? rest : { ...rest, id }) as Named;

@@ -7,7 +7,7 @@ import { versioningWarning } from "#features/access/s3/versioning-warning.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call, Refusal } from "../../api.ts";
 import { change } from "../../change.ts";
-import { useAnswer } from "../../hooks.ts";
+import { useAnswer, useFirst } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Field } from "../../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
@@ -72,7 +72,7 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
                 label="Maximum number of objects"
                 name="objects"
                 sends="quota_objects"
-                type="number"
+                type="count"
                 optional
                 value={String(quota_objects)}
               />
@@ -119,7 +119,7 @@ export function AbortUploads({ bucket }: { readonly bucket: string }): VNode {
 export function DeleteBucket({ bucket }: { readonly bucket: string }): VNode {
   const answer = useAnswer(() => call("s3Bucket", { bucket }), 15);
   const [purges, setPurges] = useState(false);
-  const request = { bucket, purge_data: purges };
+  const request = { bucket, purge_data: purges, instance: useFirst(answer.value?.instance) };
   return (
     <ConfirmDialog
       title={`Delete the bucket ${bucket}`}

@@ -5,7 +5,7 @@ import { connectedClients, connectionsTo, offers } from "#features/access/shares
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call } from "../../api.ts";
 import { change } from "../../change.ts";
-import { useAnswer } from "../../hooks.ts";
+import { useAnswer, useFirst } from "../../hooks.ts";
 import { Copy } from "../../kit/copy.tsx";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Shown } from "../../kit/feedback.tsx";
@@ -66,10 +66,10 @@ function fallbackHint({ host_name, address }: ShareEndpoint): string[] {
   return host_name && address ? [`If a computer cannot find ${host_name}, use ${address} instead.`] : [];
 }
 
-export function RemoveShare({ share: { name, used_bytes } }: { readonly share: ShareRow }): VNode {
+export function RemoveShare({ share: { name, used_bytes, instance } }: { readonly share: ShareRow }): VNode {
   const [files, setFiles] = useState<"keep" | "delete">("keep");
   const deletes = files === "delete";
-  const request = { name, delete_files: deletes, confirmed: deletes };
+  const request = { name, delete_files: deletes, confirmed: deletes, instance };
   return (
     <ConfirmDialog
       title={`Remove the share ${name}`}
@@ -156,10 +156,12 @@ export function RepairShare({ name }: { readonly name: string }): VNode {
 }
 
 export function EmptyRecycleBin({ name }: { readonly name: string }): VNode {
-  const request = { name, confirmed: true };
+  const answer = useAnswer(() => call("share", { name }), 60);
+  const request = { name, confirmed: true, instance: useFirst(answer.value?.instance) };
   return (
     <ConfirmDialog
       title={`Empty the recycle bin of ${name}`}
+      ready={request.instance !== undefined}
       submit="Empty recycle bin"
       phrase={confirmationOf("emptyRecycleBin", request)}
       onConfirm={(typed, report) => change("emptyRecycleBin", request, { typed, report })}
@@ -168,6 +170,7 @@ export function EmptyRecycleBin({ name }: { readonly name: string }): VNode {
         The files in the bin are deleted. A file that a snapshot contains can still be restored, and still
         uses space.
       </p>
+      <Shown answer={answer}>{() => null}</Shown>
     </ConfirmDialog>
   );
 }

@@ -37,7 +37,8 @@ export function checkSelection({ sources, path, as }: RestoreSelection): void {
   if (kind.endsWith("user")) throw usage("a user cannot be restored under another name; omit --as");
   if (path !== undefined && kind !== "bucket") relativePath(path);
   const problem = as === undefined ? undefined : nameRules[kind]?.safeParse(as).error?.issues[0]?.message;
-  if (problem !== undefined) throw usage(`the name after --as is not valid: ${problem}`);
+  if (problem !== undefined)
+    throw new MicrocephError("USAGE", `the new name is not valid: ${problem}`, { field: "as" });
 }
 
 /** Whether a source or a user, such as `user:alice`, is selected. Naming other sources never brings a user back. */
