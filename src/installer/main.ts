@@ -1,12 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { newSetupSecret } from "#state/setup-link.ts";
 import { decide } from "./decision.ts";
 import { choose, type Screen } from "./dialogue.ts";
 import { openScreen } from "./screen.ts";
-import { readStick } from "./stick.ts";
+import { proveWritable, readStick, saveLink } from "./stick.ts";
 import { survey } from "./survey.ts";
 import { run } from "./system.ts";
-import { install, permit } from "./write-disk.ts";
+import { complete, install, permit } from "./write-disk.ts";
 
 /** Lists the disks, and installs on the chosen one. Without a screen, only a machine that is off shows a success. */
 async function attempt(screen: Screen): Promise<void> {
@@ -16,8 +17,13 @@ async function attempt(screen: Screen): Promise<void> {
   const plan = await choose(decision, screen);
   if (plan === null) return;
   const name = `microceph-${randomBytes(3).toString("hex")}`;
+  const identity = { name, setupSecret: newSetupSecret(), sshKeys: stick.sshKeys };
+  await proveWritable(stick);
   const device = permit(plan, disks, await survey(stick.name));
-  await install(device, plan, { name, sshKeys: stick.sshKeys }, screen.show);
+  await install(device, plan, identity, screen.show);
+  screen.show("Step 4 of 4: writing the link to the stick, and the boot loader to the disk");
+  await saveLink(stick, identity);
+  await complete(device);
   screen.show(`${name} is installed. When the machine is off, remove the stick, and switch the machine on.`);
   await screen.read(5_000);
   await run("systemctl", ["--force", "--force", "poweroff"]);

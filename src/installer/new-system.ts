@@ -1,12 +1,14 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setupHash, setupLinkFile } from "#state/setup-link.ts";
 import { efiPartition } from "./layout.ts";
 import { mount, run } from "./system.ts";
 
 /** What distinguishes one installed machine from the others. */
 export interface Identity {
   readonly name: string;
+  readonly setupSecret: string;
   /** The lines of root's `authorized_keys`. Without a key, no SSH server runs. */
   readonly sshKeys: readonly string[];
 }
@@ -64,6 +66,8 @@ export async function writeSystem(
     `UUID=${systemId} / ext4 errors=remount-ro 0 1`,
     `UUID=${efiId.slice(0, 4)}-${efiId.slice(4)} /boot/efi vfat umask=0077,nofail 0 2`,
   );
+  await mkdir(join(root, "var/lib/microceph"), { recursive: true });
+  await write(`var/lib/microceph/${setupLinkFile}`, setupHash(identity.setupSecret));
   if (identity.sshKeys.length > 0) {
     await mkdir(join(root, "root/.ssh"), { recursive: true, mode: 0o700 });
     await write("root/.ssh/authorized_keys", ...identity.sshKeys);

@@ -1,13 +1,17 @@
-import { readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { listBlockDevices } from "#ceph/disks/inventory.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { savedText } from "#files/saved-text.ts";
+import { defaultPagePort, setupLink } from "#state/setup-link.ts";
+import type { Identity } from "./new-system.ts";
 import { mount, run } from "./system.ts";
 
 export interface Stick {
   /** The kernel's name of the disk. */
   readonly name: string;
+  /** The path of the owner's partition. */
+  readonly files: string;
   readonly sshKeys: readonly string[];
 }
 
@@ -24,7 +28,40 @@ export async function readStick(): Promise<Stick> {
     );
   }
   await using files = await mount(data.path, "/run/stick", "-t", "vfat", "-o", "ro");
-  return { name, sshKeys: await sshKeysIn(files.path) };
+  return { name, files: data.path, sshKeys: await sshKeysIn(files.path) };
+}
+
+/** Adds the file that opens a machine's setup link. Every system opens an HTML file in its browser. Throws DISK_FAULTY. */
+export async function saveLink(stick: Stick, { name, setupSecret }: Identity): Promise<void> {
+  const link = setupLink(`${name}.local:${defaultPagePort}`, setupSecret);
+  const page = [
+    `<!doctype html><html lang="en"><meta charset="utf-8"><title>${name}</title>`,
+    `<p>When the machine ${name} is running, open <a href="${link}">${link}</a></p>`,
+    "<p>The browser warns about the machine's own certificate. Choose to continue.</p>",
+  ];
+  await changeFiles(stick, (directory) =>
+    writeFile(join(directory, `${name}.html`), page.join("\n"), { flush: true }),
+  );
+}
+
+/** Throws DISK_FAULTY if the stick is locked or full. */
+export function proveWritable(stick: Stick): Promise<void> {
+  return changeFiles(stick, async (directory) => {
+    const file = join(directory, "microceph.tmp");
+    await writeFile(file, "test", { flush: true });
+    await rm(file);
+  });
+}
+
+async function changeFiles(stick: Stick, change: (directory: string) => Promise<void>): Promise<void> {
+  try {
+    await using files = await mount(stick.files, "/run/stick", "-t", "vfat", "--read-write");
+    await change(files.path);
+  } catch (cause) {
+    const message =
+      "the stick cannot store the machine's link; unlock the stick, delete files from it, or use another one";
+    throw new MicrocephError("DISK_FAULTY", message, { cause });
+  }
 }
 
 /** The public keys in a directory's `*.pub` and `authorized_keys` files. Throws USAGE for a line that is not a key. */

@@ -11,6 +11,8 @@ import { efiPartition, markSector, planPartitions, systemNumber, tableScript } f
 import { type Identity, writeSystem } from "./new-system.ts";
 import { run } from "./system.ts";
 
+const efiImage = "/run/efi.img";
+
 /** Throws DISK_CHANGED unless the disks are exactly as they were when the plan was chosen. */
 export function permit(
   { disk }: Plan,
@@ -26,7 +28,7 @@ export function permit(
   return { path: disk.path, bytes: disk.bytes, partitions: [] as readonly string[] } as WritableDevice;
 }
 
-/** Installs the system. From the first write until the last one, the disk carries a mark and has no boot loader. */
+/** Installs the system. From the first write until `complete` ends, the disk carries a mark and has no boot loader. */
 export async function install(
   device: WritableDevice,
   { disk, isOnlyDisk }: Plan,
@@ -41,11 +43,8 @@ export async function install(
   };
   await writeZeros(device, [mark]);
   if (!disk.hasOwnLayout) await writeTable(device, isOnlyDisk);
-  const efiImage = "/run/efi.img";
   const sectorBytes = await run("blockdev", ["--getss", device.path]);
   await writeSystem({ partition: await systemPartition(device), efiImage, sectorBytes }, identity, report);
-  report("Step 4 of 4: writing the boot loader");
-  await writeEfiPartition(device, efiImage);
 }
 
 /** The table replaces the mark at the start of the disk, so the EFI partition gets its mark first. */
@@ -74,12 +73,12 @@ async function systemPartition({ path }: WritableDevice): Promise<string> {
   return found.path;
 }
 
-/** The first sector comes last, and completes the installation with one write. */
-async function writeEfiPartition({ path }: WritableDevice, image: string): Promise<void> {
+/** Writes the EFI partition. Its first sector comes last, and replaces the mark with one write. */
+export async function complete({ path }: WritableDevice): Promise<void> {
   const first = markSector.length;
   const rest = [`skip=${first}B`, `seek=${efiPartition.start + first}B`];
-  await run("dd", [`if=${image}`, `of=${path}`, "bs=4M", ...rest, "conv=notrunc,nocreat,fsync"]);
-  await using source = await open(image);
+  await run("dd", [`if=${efiImage}`, `of=${path}`, "bs=4M", ...rest, "conv=notrunc,nocreat,fsync"]);
+  await using source = await open(efiImage);
   await using target = await openClaimed(path, constants.O_WRONLY);
   await target.write(await readAt(source, 0, first), 0, first, efiPartition.start);
   await target.sync();

@@ -10,6 +10,7 @@ import {
   pageCalls,
 } from "#features/admin/page-server/page-calls.ts";
 import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
+import type { SetupReport } from "#features/admin/page-server/setup-routes.ts";
 import { type Endpoints, routes } from "#features/routes.ts";
 import { Refusal } from "./model/refusal.ts";
 import { reloadIfOutdated } from "./reload.ts";
@@ -139,6 +140,14 @@ export function changeSharePassword(
   request: DraftOf<Endpoints["changeUserPassword"]>,
 ): Promise<{ readonly applied: boolean }> {
   return send("/share-password", request, changeMs);
+}
+
+/** Calls a route of the setup, whose secret is in the body. Only `/setup` has a reply. Throws a Refusal. */
+export function sendSetup(
+  path: "/setup" | "/setup/join" | "/setup/account",
+  body: object,
+): Promise<SetupReport> {
+  return send(path, body, changeMs);
 }
 
 export function describeSession(): Promise<SessionReport> {

@@ -2,12 +2,15 @@ import { type ComponentChildren, createContext, type VNode } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
 import { receiveSession } from "./account/handover.ts";
+import { Setup } from "./account/setup.tsx";
 import { Entrance, FirstAdministrator, SignIn } from "./account/sign-in.tsx";
 import { describeSession, obtainSession, Refusal, sessionEnded } from "./api.ts";
 import { useAnswer } from "./hooks.ts";
 import { Refused } from "./kit/feedback.tsx";
 
 const linkPrefix = "#login=";
+const setupPrefix = "#setup=";
+const setupKey = "setup-secret";
 const skippedKey = "skipped-first-administrator";
 const pollSeconds = 15;
 
@@ -29,7 +32,9 @@ export function SignedIn({ children }: Parent): VNode | null {
   const [arrival, setArrival] = useState<{ readonly linkRefusal: Refusal | undefined }>();
   useEffect(() => {
     // A link that is pasted over the open page changes only the fragment.
-    addEventListener("hashchange", () => location.hash.startsWith(linkPrefix) && location.reload());
+    addEventListener("hashchange", () => {
+      if ([linkPrefix, setupPrefix].some((prefix) => location.hash.startsWith(prefix))) location.reload();
+    });
     void receiveSession()
       .then(followLink)
       .then((linkRefusal) => setArrival({ linkRefusal }));
@@ -55,7 +60,12 @@ function Gate({
   useEffect(() => {
     if (isRefused && isSignedIn) setEnds((count) => count + 1);
   }, [isRefused, isSignedIn]);
-  if (isRefused) return <SignIn linkRefusal={linkRefusal} />;
+  useEffect(() => {
+    if (session?.has_accounts) sessionStorage.removeItem(setupKey);
+  }, [session?.has_accounts]);
+  const setupSecret = sessionStorage.getItem(setupKey);
+  if (isRefused)
+    return setupSecret === null ? <SignIn linkRefusal={linkRefusal} /> : <Setup secret={setupSecret} />;
   if (session === undefined) {
     return refusal === undefined ? null : (
       <Entrance title="Waiting for the cluster">
@@ -75,6 +85,10 @@ function Gate({
 
 async function followLink(): Promise<Refusal | undefined> {
   const { hash } = location;
+  if (hash.startsWith(setupPrefix)) {
+    sessionStorage.setItem(setupKey, hash.slice(setupPrefix.length));
+    history.replaceState(null, "", "/");
+  }
   if (!hash.startsWith(linkPrefix)) return undefined;
   history.replaceState(null, "", "/");
   return obtainSession("/login", { code: hash.slice(linkPrefix.length) }).then(() => undefined, Refusal.of);

@@ -53,7 +53,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     "state",
     "version",
   ],
-  installer: ["ceph", "errors", "files", "ids", "process"],
+  installer: ["ceph", "errors", "files", "ids", "process", "state"],
   web: ["api", "cli", "errors", "features", "health", "ids", "version"],
 };
 

@@ -95,9 +95,13 @@ export function CodeField(): VNode {
   );
 }
 
+export interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
 export function FirstAdministrator({ onSkip }: { readonly onSkip: () => void }): VNode {
-  const submit = async (fields: Fields): Promise<void> => {
-    const credentials = { name: fields.text("name"), password: newPassword(fields) };
+  const create = async (credentials: Credentials): Promise<void> => {
     await change("addAccount", { ...credentials, role: "administrator" });
     await obtainSession("/sign-in", credentials);
   };
@@ -107,17 +111,30 @@ export function FirstAdministrator({ onSkip }: { readonly onSkip: () => void }):
         With this account, you can sign in on every node and do the everyday work. A few rare jobs, such as
         installing a package file or recovering a lost cluster, need a terminal.
       </p>
-      <Form submit="Create account" onSubmit={submit}>
-        <Field
-          label="Name"
-          name="name"
-          autocomplete="username"
-          hint="Up to 20 letters and digits, such as alice."
-        />
-        <NewPasswordFields />
-      </Form>
+      <FirstAdministratorForm create={create} />
       <Button label="Skip for now" onClick={onSkip} />
     </Entrance>
+  );
+}
+
+export function FirstAdministratorForm({
+  create,
+}: {
+  readonly create: (credentials: Credentials) => Promise<void>;
+}): VNode {
+  return (
+    <Form
+      submit="Create account"
+      onSubmit={(fields) => create({ name: fields.text("name"), password: newPassword(fields) })}
+    >
+      <Field
+        label="Name"
+        name="name"
+        autocomplete="username"
+        hint="Up to 20 letters and digits, such as alice."
+      />
+      <NewPasswordFields />
+    </Form>
   );
 }
 

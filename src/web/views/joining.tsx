@@ -10,6 +10,7 @@ import { Form } from "../kit/form.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { Card, Notice } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
+import { JoinCluster } from "./join-cluster.tsx";
 
 /** What a node without a cluster shows. */
 export function Fresh(): VNode {
@@ -18,11 +19,8 @@ export function Fresh(): VNode {
   if (clusters.length > 0) {
     return (
       <Card title="Join a cluster">
-        {clusters.map(({ cluster, words }) => (
-          <p key={cluster.id}>
-            Open the web page of the cluster {cluster.name}. Approve {self.name} there if that page shows
-            these words: <code>{words}</code>
-          </p>
+        {clusters.map((offer) => (
+          <JoinCluster key={offer.cluster.id} node={self.name} offer={offer} />
         ))}
       </Card>
     );
@@ -91,13 +89,14 @@ export function Approve({
       onSubmit={() => change("approve", { nodes: [id] })}
     >
       <p>
-        Every node has full control of the cluster and its data. Run <code>microceph mesh fingerprint</code>{" "}
-        on the new node, and check that it shows these words:
+        Every node has full control of the cluster and its data. Check that the new node shows these words, on
+        its own page, on its screen, or for <code>microceph mesh fingerprint</code>:
       </p>
       <p class="figure">{fingerprint}</p>
       {!windowOpen && (
         <Notice tone="info">
-          The new node joins only after you also run <code>microceph mesh join</code> on it.
+          The new node joins only after you also choose Join on its own page, or run{" "}
+          <code>microceph mesh join</code> on it.
         </Notice>
       )}
     </FormDialog>

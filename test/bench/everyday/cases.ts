@@ -26,7 +26,7 @@ export type Case = {
 const plainReads = `
   server ready health services journal staticPeers admission founding fingerprint settings examineNode
   problemReport nodeLogs trafficTrend usageTrend linkFaults nodeLoad trafficCounters trendRecords
-  pageAuthority pageCertificate lanNameResponder tokens capabilities placement planShutdown shutdownStage
+  pageAuthority pageAccess pageCertificate lanNameResponder tokens capabilities placement planShutdown shutdownStage
   networks osdEpochs programs planUpgrade updateOffer updateFiles rolloutStatus hostState zones
   availableDisks diskInventory encryptionSupport incidents diskHealth otherDiskHealth gateways mirrors
   fileMirrors remotes nfs smb smbOpenFiles smbEndangeredFiles smbReadOnly smbRecordFormat smbApplied

@@ -1040,6 +1040,9 @@ export class StubOperations implements Partial<Handlers> {
   async closePage() {
     return { enabled: false as const };
   }
+  async pageAccess() {
+    return { address: "10.77.0.1", page: "https://10.77.0.1:7445", link: null };
+  }
   async pageCertificate() {
     return { node: "n1", sha256: "AB:CD" };
   }

@@ -44,6 +44,19 @@ export const uiEndpoints = {
     summary: "Fingerprint of the certificate with which this node serves the web page",
     reply: pageCertificate,
   },
+  pageAccess: {
+    summary: "How to reach this node's web page",
+    reply: z.object({
+      address: z.string(),
+      page: z.string().nullable().describe("the page's URL; null if the page is disabled"),
+      link: z
+        .string()
+        .nullable()
+        .describe(
+          "a secret setup link; null unless the USB stick has installed this node and no account has existed",
+        ),
+    }),
+  },
   redeemPageLink: {
     summary: "Start a session, using the code of a sign-in link that this node created",
     body: z.strictObject({ code: loginCode }),

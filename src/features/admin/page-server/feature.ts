@@ -12,6 +12,7 @@ import type { Feature } from "#node/feature.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { activeVirtualIp } from "#node/services/active-virtual-ip.ts";
 import { virtualIpOf } from "#node/services/placed-report.ts";
+import { setupLink } from "#state/setup-link.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { logoutPrefix } from "./ended-sessions.ts";
 import { PageHost } from "./page-host.ts";
@@ -54,6 +55,17 @@ export const feature: Feature<typeof uiEndpoints> = {
       node: daemon.settings.name,
       sha256: await daemon.resident(PageHost).fingerprint(),
     }),
+    pageAccess: async (_, { daemon }) => {
+      const host = daemon.resident(PageHost);
+      const [address, spec, secret] = [
+        host.ownAddress(),
+        pageSpecOf(daemon),
+        await host.setupSecrets.forConsole(),
+      ];
+      if (spec === null) return { address, page: null, link: null };
+      const authority = hostPort(address, spec.port);
+      return { address, page: `https://${authority}`, link: secret && setupLink(authority, secret) };
+    },
     redeemPageLink: ({ code }, { daemon }) => ({ session: daemon.resident(PageHost).logins.redeem(code) }),
   },
 };

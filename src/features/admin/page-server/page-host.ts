@@ -21,20 +21,21 @@ import { isPeerId, type PeerId } from "#ids/ids.ts";
 import { expelledBy } from "#node/member/admission/expulsions.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
 import { nodeSigner, nodeVerifier } from "#node/node-signature.ts";
+import { defaultPagePort, setupLinkFile } from "#state/setup-link.ts";
 import type { CheckedCall } from "./call-check.ts";
 import { endSession, hasEnded, lastRevocation } from "./ended-sessions.ts";
 import { Logins, linkRefused } from "./logins.ts";
 import { memberPages } from "./page-addresses.ts";
 import { isPageChange } from "./page-calls.ts";
 import { type PageServer, type PageServerDeps, servePage } from "./page-server.ts";
-import { hasClusterSpec, pageSpecOf, publishLocalSpec, putPageSpec } from "./page-spec.ts";
+import { enableForSetup, hasClusterSpec, pageSpecOf, publishLocalSpec, putPageSpec } from "./page-spec.ts";
+import { SetupSecrets } from "./setup-secrets.ts";
 import type { PasswordChange } from "./share-password.ts";
-
-const defaultPort = 7445;
 
 /** Serves the page on this node while it is enabled. */
 export class PageHost implements Resident {
   readonly logins: Logins;
+  readonly setupSecrets: SetupSecrets;
   /** The page reaches the daemon as the CLI does. */
   readonly api: ApiClient;
   readonly #node: NodeContext;
@@ -71,6 +72,7 @@ export class PageHost implements Resident {
     });
     const { replica, activity } = this.#accounts;
     this.#signIn = new SignIn({ replica, activity, sessions, steadyNow });
+    this.setupSecrets = new SetupSecrets(join(settings.stateDir, setupLinkFile), replica);
     replica.onChange(() => void this.#apply());
   }
 
@@ -87,7 +89,7 @@ export class PageHost implements Resident {
   open(requested: number | undefined, pair: CertificatePair | null): Promise<number> {
     return this.#inTurn(async () => {
       const before = pageSpecOf(this.#node);
-      const port = requested ?? before?.port ?? defaultPort;
+      const port = requested ?? before?.port ?? defaultPagePort;
       if (pair !== null) keepCertificate(this.#node.store, pair);
       await this.#listen(port);
       putPageSpec(this.#node, { port, generation: before?.generation ?? randomUUID() });
@@ -126,6 +128,7 @@ export class PageHost implements Resident {
   #apply(): Promise<void> {
     return this.#inTurn(async () => {
       try {
+        if (!this.#stopped && (await this.setupSecrets.reconcile()) !== undefined) enableForSetup(this.#node);
         const spec = this.#stopped ? null : pageSpecOf(this.#node);
         await (spec === null ? this.#stopListening() : this.#listen(spec.port));
         if (spec !== null && this.#hasAccounts() && this.#accounts.replica.isCurrent)
@@ -168,6 +171,17 @@ export class PageHost implements Resident {
 
   #serverDeps(port: number): PageServerDeps {
     return {
+      api: this.api,
+      checkSetupSecret: (secret) => this.setupSecrets.check(secret),
+      exchangeAccounts: async () => {
+        // Until a member has opened its cluster, it knows no other member.
+        await this.#node.settled();
+        return this.#accounts.replica.spread({});
+      },
+      addAdministrator: (name, password) => {
+        const input = { name, password, role: "administrator" };
+        return this.#call({ name: "addAccount", input, target: undefined, id: undefined }, actors.link);
+      },
       links: this.logins,
       accounts: this.#signIn,
       redeem: async (code, address) => {

@@ -14,7 +14,8 @@ import { ConnectionLimits } from "./connection-limits.ts";
 import { pageCalls } from "./page-calls.ts";
 import { addPageFiles, sendCompressed } from "./page-files.ts";
 import { redirectHttp } from "./redirect-http.ts";
-import { addSessionRoutes, callerOf, plainAddress, type SessionRouteDeps } from "./session-routes.ts";
+import { addSessionRoutes, callerOf, plainAddress } from "./session-routes.ts";
+import { addSetupRoutes, type SetupRouteDeps } from "./setup-routes.ts";
 import { addSharePasswordRoute, type PasswordChange } from "./share-password.ts";
 import { forViewer } from "./viewer-reply.ts";
 
@@ -50,7 +51,7 @@ interface PageServerOptions {
   readonly folder: string;
 }
 
-export interface PageServerDeps extends SessionRouteDeps {
+export interface PageServerDeps extends SetupRouteDeps {
   readonly certificateFor: CertificateFor;
   /** The certificate of the cluster's authority as PEM; null if the cluster has none. */
   readonly authority: () => string | null;
@@ -95,6 +96,7 @@ export async function servePage(
 
   await addPageFiles(app, folder);
   addSessionRoutes(app, deps);
+  addSetupRoutes(app, deps);
   addSharePasswordRoute(app, deps.changeSharePassword);
   // The certificate is public, and a new device needs it before anybody signs in there.
   app.get("/microceph-ca.crt", async (_request, answer) => {

@@ -4,6 +4,7 @@ import type { ReadsDocument } from "#node/member/member-roles.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import { rivalsFor, wholeValue } from "#state/document/merge-rule.ts";
+import { defaultPagePort } from "#state/setup-link.ts";
 import { pagePort } from "./contract.ts";
 
 /** A node without a cluster has no document. Its own spec holds, for it alone, until the document has one. */
@@ -43,6 +44,12 @@ export function publishLocalSpec(node: NodeContext): void {
   if (cluster === null || cluster.document.refetching || hasClusterSpec(cluster)) return;
   const spec = pageSpecOf(node);
   if (spec !== null) putPageSpec(node, spec);
+}
+
+/** Enables the page on a machine from the stick, unless somebody has enabled or disabled it here or in the cluster. */
+export function enableForSetup({ store }: NodeContext): void {
+  // All such machines use one generation, so a session stays valid whichever of them publishes its spec.
+  if (store.get(localKey) === undefined) store.put(localKey, { port: defaultPagePort, generation: "setup" });
 }
 
 export function putPageSpec({ cluster, store }: NodeContext, spec: PageSpec | null): void {

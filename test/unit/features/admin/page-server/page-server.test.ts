@@ -26,6 +26,10 @@ const others = new Map(
   ),
 );
 const deps = {
+  api: { mesh: vi.fn(), fingerprint: vi.fn(), join: vi.fn() },
+  checkSetupSecret: vi.fn(async () => {}),
+  exchangeAccounts: vi.fn(async (): Promise<string[]> => []),
+  addAdministrator: vi.fn(async () => {}),
   links: { accepts: (session: string) => session === "good", logOut: vi.fn() },
   accounts: member.signIn,
   redeem: async () => ({ session: "good" }),

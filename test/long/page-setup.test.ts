@@ -1,0 +1,128 @@
+// The setup links of machines from the USB stick, in a real browser. The test writes each link's hash as the installer does.
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { newSetupSecret, setupHash, setupLink } from "#state/setup-link.ts";
+import { browserOn } from "#test/lab/support/browser.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+
+const hashFile = "/var/lib/microceph/setup-link";
+
+labSuite("setup links", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let web: WebPage;
+  const secrets: Record<string, string> = {};
+
+  const authorityOf = async (node: string) => `${(await lab.node(node)).ip}:7445`;
+  const linkOf = async (node: string) => setupLink(await authorityOf(node), secrets[node] ?? "");
+  const screenOf = (node: string, input = "") => lab.run(node, ["microceph", "console"], { input });
+  const hasHash = async (node: string) => (await lab.exec(node, ["test", "-e", hashFile])).exitCode === 0;
+
+  /** The HTTP status of a request by a stranger. */
+  async function statusOf(node: string, path: string, body: object): Promise<string> {
+    const options = ["-sk", "-o", "/dev/null", "-w", "%{http_code}", "--json", JSON.stringify(body)];
+    return (await lab.exec("n9", ["curl", ...options, `https://${await authorityOf(node)}${path}`])).stdout;
+  }
+
+  async function restart(node: string): Promise<void> {
+    await lab.kill(node, "daemon");
+    await lab.start(node);
+    await expect.poll(() => statusOf(node, "/session", {}), { timeout: 60_000 }).toBe("401");
+  }
+
+  async function install(node: string): Promise<void> {
+    secrets[node] = newSetupSecret();
+    await lab.run(node, ["sh", "-c", `echo ${setupHash(secrets[node])} >${hashFile}`]);
+    await restart(node);
+  }
+
+  beforeAll(async () => {
+    lab = await Lab.up("page-setup", { nodes: 3 });
+    cluster = new LabCluster(lab);
+    await lab.add("n9", { bare: true });
+    await cluster.formed(["n1", "n2", "n3"]);
+    for (const node of ["n1", "n2", "n3"]) await install(node);
+    const directory = await mkdtemp(join(tmpdir(), "microceph-page-"));
+    web = await WebPage.through(
+      await browserOn(lab, "n9", directory),
+      `https://${await authorityOf("n1")}/`,
+      directory,
+    );
+  });
+  afterEach(({ task }) => web.endTest(task.result?.state === "fail"));
+  afterAll(async () => {
+    await web?.[Symbol.asyncDispose]();
+    await lab?.down();
+  });
+
+  it("gives nothing to a visitor, and no session to the holder of a link", async () => {
+    await web.button("Sign in").waitFor();
+    const account = { name: "mallory", password: "a long password" };
+    for (const secret of ["", newSetupSecret(), secrets.n2, setupHash(secrets.n1 ?? "")]) {
+      expect(await statusOf("n1", "/setup", { secret })).toBe("401");
+      expect(await statusOf("n1", "/setup/account", { secret, ...account })).toBe("401");
+      expect(await statusOf("n1", "/setup/join", { secret, cluster: "any" })).toBe("401");
+    }
+    expect(await statusOf("n1", "/setup/join", { cluster: "any" })).toBe("401");
+    expect(await statusOf("n1", "/login", { code: secrets.n1 })).toBe("401");
+    expect(await statusOf("n1", "/setup", { secret: secrets.n1 })).toBe("200");
+  });
+
+  it("shows the name, the address, the four words and another link on the console", async () => {
+    const screen = await screenOf("n2");
+    expect(screen).toContain(`on n2, at the address ${(await lab.node("n2")).ip}`);
+    expect(screen).toMatch(/Four words: \w+-\w+-\w+-\w+[\s\S]*█/);
+    const secret = /#setup=(\S+)/.exec(screen)?.[1];
+    expect(secret).not.toBe(secrets.n2);
+    expect(await statusOf("n2", "/setup", { secret })).toBe("200");
+  });
+
+  it("creates no account while a member, which may have one, is off", async () => {
+    await lab.kill("n3", "daemon");
+    await web.page.goto(await linkOf("n1"));
+    await web.sees("The cluster consists of n1, n2, n3");
+    await web.inspectBothWidths("setup");
+    await web.fill({ Name: "early", Password: "a long password", "Repeat the password": "a long password" });
+    await web.button("Create account").click();
+    await web.sees("n3 did not answer");
+    await lab.start("n3");
+    await cluster.formed(["n1", "n2", "n3"]);
+  });
+
+  it("creates the first account, which ends every link for good", async () => {
+    await web.page.reload();
+    await web.createAdministrator();
+    await web.sees("The cluster has no disks yet");
+    for (const node of ["n1", "n2", "n3"]) {
+      await expect.poll(() => hasHash(node), { timeout: 30_000 }).toBe(false);
+      expect(await statusOf(node, "/setup", { secret: secrets[node] })).toBe("401");
+    }
+    expect(await screenOf("n2")).toContain(`Sign in at https://${await authorityOf("n2")}`);
+    await install("n3");
+    expect(await statusOf("n3", "/setup", { secret: secrets.n3 })).toBe("401");
+  });
+
+  it("joins a further machine by its link and an approval", async () => {
+    await lab.add("n4");
+    await install("n4");
+    expect(await screenOf("n4", "1\n")).toContain("as soon as that cluster admits it");
+    await web.page.goto(await linkOf("n4"));
+    await web.page.getByRole("button", { name: /^Join / }).click();
+    const words = await web.page.locator("code").innerText();
+    await web.page.goto(`https://${await authorityOf("n1")}/`);
+    await web.button("Approve n4").click();
+    await web.sees(words, web.dialog);
+    await web.submit();
+    await lab.waitFor("the link of n4 to end", async () => !(await hasHash("n4")), minutes(2));
+    const session = await web.page.evaluate("localStorage.session");
+    const options = ["-sk", "-H", `authorization: Bearer ${session}`, "--json", '{"cluster":"any"}'];
+    expect(
+      await lab.run("n9", ["curl", ...options, `https://${await authorityOf("n4")}/setup/join`]),
+    ).toContain("PERMISSION_DENIED");
+  });
+});
