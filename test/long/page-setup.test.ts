@@ -32,7 +32,7 @@ labSuite("setup links", () => {
   async function restart(node: string): Promise<void> {
     await lab.kill(node, "daemon");
     await lab.start(node);
-    await expect.poll(() => statusOf(node, "/session", {}), { timeout: 60_000 }).toBe("401");
+    await lab.waitFor("the page", async () => (await statusOf(node, "/session", {})) === "401", minutes(1));
   }
 
   async function install(node: string): Promise<void> {
