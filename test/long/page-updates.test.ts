@@ -89,7 +89,7 @@ labSuite("updates on the web page", () => {
       const realFetch = fetch;
       fetch = async (path, options) => {
         const result = await jobResult(options.body);
-        if (result) return Response.json({ type: "sync", metadata: { state: "success", error: null, result } });
+        if (result) return Response.json({ type: "sync", metadata: { state: "success", progress: 100, step: "", error: null, result } });
         const [answer, fields] = await Promise.all([realFetch(path, options), amendment(options.body)]);
         if (!fields) return answer;
         const reply = await answer.json();
@@ -187,7 +187,7 @@ labSuite("updates on the web page", () => {
     await web.sees("waiting for n2 to return", web.row("n2", "Progress"));
     expect(await web.button("Update").count()).toBe(0);
     await inspect("updates-progress");
-    amended.cancelRollout = amended.rolloutStatus;
+    jobResults.cancelRollout = amended.rolloutStatus;
     await web.button("Cancel remaining steps").click();
     await web.submit();
     await web.sees("No further step begins");
@@ -236,7 +236,7 @@ labSuite("updates on the web page", () => {
     expect(await web.dialog.getByRole("radio", { name: /reboot every node/ }).isChecked()).toBe(true);
     await web.closeDialog();
     await inspect("updates-failed");
-    amended.cancelRollout = amended.rolloutStatus;
+    jobResults.cancelRollout = amended.rolloutStatus;
     await web.button("Dismiss", card).click();
     await web.sees("The update or reboot is closed");
   });
