@@ -57,6 +57,7 @@ run_in "$root" '
 
 say "compressing the stick's tree"
 # Windows before version 10 shows only the first partition of a stick, so the owner's partition comes first.
+# Windows damages a table whose first usable sector is sfdisk's default when it moves the table's backup.
 sed "s/@TREE@/$(tee "$work/uuid" </proc/sys/kernel/random/uuid)/" "$files/grub.cfg" >"$work/grub.cfg"
 # shellcheck disable=SC2016
 run_in "$base" '
@@ -74,6 +75,6 @@ run_in "$base" '
   truncate -s %1M tree.img
   truncate -s 1M gap.img
   cat gap.img data.img efi.img tree.img gap.img >stick.img
-  printf "%s\n" "label: gpt" "start=1MiB, size=32MiB, type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7" "size=128MiB, type=uefi" \
+  printf "%s\n" "label: gpt" "first-lba: 34" "start=1MiB, size=32MiB, type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7" "size=128MiB, type=uefi" \
     "size=$(($(stat -c %s tree.img) / 512)), type=linux, uuid=$(cat uuid)" | sfdisk --quiet stick.img'
 mv "$work/stick.img" "$image"

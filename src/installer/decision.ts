@@ -4,6 +4,9 @@ import { leastDiskBytes, systemNumber } from "./layout.ts";
 /** The media in the order in which the installer prefers them. */
 const media = ["SSD", "hard disk", "eMMC"] as const;
 
+/** The volumes of LVM and RAID, which the stick does not open, can be OSDs. */
+const preciousKinds = [...clusterDataKinds, "volume-member"] as const;
+
 /** A whole disk, or one of its partitions. */
 export interface Area {
   readonly path: string;
@@ -26,6 +29,8 @@ export interface DiskFacts {
   /** Why the disk cannot be read or written, such as "is read-only". */
   readonly fault: string | null;
   readonly areas: readonly Area[];
+  /** True if the table has partitions that the kernel does not show, and that are therefore not among the areas. */
+  readonly hasHiddenPartitions: boolean;
   readonly hasOwnLayout: boolean;
   readonly installation: "finished" | "unfinished" | null;
 }
@@ -59,17 +64,21 @@ export function decide(disks: readonly DiskFacts[]): Decision {
   return { plans, unattended: unattendedPlan(plans) ?? null };
 }
 
-function refusalOf({ path, bytes, fault, areas }: DiskFacts, erased: readonly Area[]): string | null {
+function refusalOf(
+  { path, bytes, fault, areas, hasHiddenPartitions }: DiskFacts,
+  erased: readonly Area[],
+): string | null {
   if (fault !== null) return `It ${fault}.`;
+  const howToErase = `To erase the whole disk on purpose, which can take hours, press Alt+F2 and run: blkdiscard --zeroout --force ${path}`;
+  if (hasHiddenPartitions)
+    return `Its partition table is damaged, so its contents are unknown. ${howToErase}`;
   if (bytes < leastDiskBytes) return `It is smaller than ${leastDiskBytes / 1e9} GB.`;
   // An OSD on the whole disk can leave the table of the disk's earlier use readable.
   const affected = areas.filter((area) => area.number === null || erased.includes(area));
-  const precious = affected.find(({ content }) => clusterDataKinds.some((kind) => kind === content?.kind));
-  if (precious === undefined) return null;
-  return (
-    `${precious.path} may hold the only copy of somebody's data. To erase the whole disk on purpose, which can take ` +
-    `hours, press Alt+F2 and run: blkdiscard --zeroout --force ${path}`
-  );
+  const precious = affected.find(({ content }) => preciousKinds.some((kind) => kind === content?.kind));
+  return precious === undefined
+    ? null
+    : `${precious.path} may hold the only copy of somebody's data. ${howToErase}`;
 }
 
 function unattendedPlan(plans: readonly Plan[]): Plan | undefined {

@@ -7,10 +7,11 @@ import { openScreen } from "./screen.ts";
 import { proveWritable, readStick, saveLink } from "./stick.ts";
 import { survey } from "./survey.ts";
 import { run } from "./system.ts";
-import { complete, install, permit } from "./write-disk.ts";
+import { complete, install, permit, preferAtBoot } from "./write-disk.ts";
 
 /** Lists the disks, and installs on the chosen one. Without a screen, only a machine that is off shows a success. */
 async function attempt(screen: Screen): Promise<void> {
+  screen.show("", "Reading the disks");
   const stick = await readStick();
   const disks = await survey(stick.name);
   const decision = decide(disks);
@@ -24,6 +25,7 @@ async function attempt(screen: Screen): Promise<void> {
   screen.show("Step 4 of 4: writing the link to the stick, and the boot loader to the disk");
   await saveLink(stick, identity);
   await complete(device);
+  screen.show(...(await preferAtBoot(device)));
   screen.show(`${name} is installed. When the machine is off, remove the stick, and switch the machine on.`);
   await screen.read(5_000);
   await run("systemctl", ["--force", "--force", "poweroff"]);

@@ -74,7 +74,7 @@ export async function writeSystem(
     await runInside("ssh-keygen", "-A");
     await runInside("systemctl", "enable", "ssh.service");
   }
-  // Every firmware starts the loader for removable media, so the installation needs no entry in its NVRAM.
+  // The loader for removable media also starts where the firmware has lost or refused its entry.
   await runInside(
     "grub-install",
     "--target=x86_64-efi",

@@ -13,14 +13,20 @@ const statelessTypes = ["vfat", "exfat", "ntfs", "BitLocker", "apfs", "hfsplus",
  * a cluster's state.
  */
 export async function clusterStateIn(path: string, content: Content | null): Promise<string[]> {
-  if (content?.kind !== "other" && content?.kind !== "unknown" && content?.kind !== "volume-member")
-    return [];
+  if (content?.kind !== "other" && content?.kind !== "unknown") return [];
   try {
     const type = await run("blkid", ["--probe", "--match-tag", "TYPE", "--output", "value", path]);
     if (statelessTypes.includes(type)) return [];
     // A read-only loop device keeps the kernel from writing, whatever state the file system is in. Without
     // `nosymfollow`, an absolute link would lead into the stick's own files, and hide the old system's.
-    await using old = await mount(path, "/run/old-system", "-t", "ext4", "-o", "loop,ro,noload,nosymfollow");
+    await using old = await mount(
+      path,
+      join("/run/old-systems", path),
+      "-t",
+      "ext4",
+      "-o",
+      "loop,ro,noload,nosymfollow",
+    );
     return await clusterStateUnder(old.path);
   } catch (error) {
     if (!(error instanceof Error)) throw error;

@@ -5,7 +5,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { savedText } from "#files/saved-text.ts";
 import { defaultPagePort, setupLink } from "#state/setup-link.ts";
 import type { Identity } from "./new-system.ts";
-import { mount, run } from "./system.ts";
+import { mount, run, settleDevices } from "./system.ts";
 
 export interface Stick {
   /** The kernel's name of the disk. */
@@ -17,6 +17,7 @@ export interface Stick {
 
 /** Finds the disk from which the installer runs, and reads what the owner has put on its first partition. */
 export async function readStick(): Promise<Stick> {
+  await settleDevices();
   const root = await run("findmnt", ["--noheadings", "--raw", "--output", "MAJ:MIN", "/"]);
   const devices = await listBlockDevices();
   const name = devices.find(({ device }) => device === root)?.partOf?.disk;
@@ -27,6 +28,10 @@ export async function readStick(): Promise<Stick> {
       "the stick's partitions are missing; write the image to the stick again",
     );
   }
+  const ids = (await run("lsblk", ["--nodeps", "--noheadings", "--raw", "--output", "PTUUID"])).split("\n");
+  const ownId = await run("lsblk", ["--noheadings", "--raw", "--output", "PTUUID", data.path]);
+  if (ids.filter((id) => id !== "" && id === ownId).length > 1)
+    throw new MicrocephError("USAGE", "two sticks are connected; remove one, and restart the machine");
   await using files = await mount(data.path, "/run/stick", "-t", "vfat", "-o", "ro");
   return { name, files: data.path, sshKeys: await sshKeysIn(files.path) };
 }

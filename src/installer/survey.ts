@@ -1,4 +1,4 @@
-import { open } from "node:fs/promises";
+import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { readInTurn } from "#ceph/disks/device-reads.ts";
 import {
@@ -10,14 +10,14 @@ import {
 } from "#ceph/disks/inventory.ts";
 import { type DiskDeps, readDevice } from "#ceph/disks/judgement.ts";
 import { readPartitionRole } from "#ceph/disks/partition-role.ts";
-import { readTable } from "#ceph/disks/partitions.ts";
+import { readAnyTable } from "#ceph/disks/partitions.ts";
 import { readAt } from "#ceph/disks/pristine.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { runProgram } from "#process/run-program.ts";
 import type { Area, DiskFacts } from "./decision.ts";
 import { efiPartition, isOwnLayout, markSector } from "./layout.ts";
 import { clusterStateIn } from "./old-system.ts";
-import { run } from "./system.ts";
+import { run, settleDevices } from "./system.ts";
 
 const deps: DiskDeps = { roots: systemRoots, run: runProgram };
 
@@ -26,35 +26,45 @@ const diskName = /^(?:[shv]d[a-z]+|xvd[a-z]+|nvme\d+n\d+|mmcblk\d+)$/;
 
 /** Reads the facts of every disk except the stick. Nothing is written. */
 export async function survey(stick: string): Promise<DiskFacts[]> {
-  // udev opens each new disk, and creates the files of its partitions.
-  await run("udevadm", ["settle"]);
+  await settleDevices();
   const devices = await listBlockDevices();
   const facts: DiskFacts[] = [];
-  for (const disk of devices.filter(({ name }) => diskName.test(name) && name !== stick)) {
-    const contents = await readInTurn(disk.path, () => readContents(disk, devices)).catch(
-      (error: unknown): Contents => ({
-        fault: `cannot be read (${messageOf(error)})`,
-        areas: [],
-        hasOwnLayout: false,
-        installation: null,
-      }),
-    );
-    facts.push({ ...(await readHardware(disk)), ...contents });
+  for (const name of (await readdir(systemRoots.sys))
+    .filter((one) => diskName.test(one) && one !== stick)
+    .sort()) {
+    const disk = devices.find((one) => one.name === name);
+    const hardware = await readHardware(name, disk);
+    if (disk !== undefined) {
+      const contents = await readInTurn(disk.path, () => readContents(disk, devices)).catch(
+        (error: unknown) => unreadable(messageOf(error)),
+      );
+      facts.push({ ...hardware, ...contents });
+      // An empty card reader has no size either.
+    } else if (hardware.isInternal) facts.push({ ...hardware, ...unreadable("it reports no size") });
   }
   return facts;
 }
 
-type Contents = Pick<DiskFacts, "fault" | "areas" | "hasOwnLayout" | "installation">;
+type Contents = Pick<DiskFacts, "fault" | "areas" | "hasHiddenPartitions" | "hasOwnLayout" | "installation">;
 
-async function readHardware(disk: BlockDevice): Promise<Omit<DiskFacts, keyof Contents>> {
-  const { name, path, bytes, type, rotational } = disk;
+function unreadable(reason: string): Contents {
+  const fault = `cannot be read (${reason})`;
+  return { fault, areas: [], hasHiddenPartitions: false, hasOwnLayout: false, installation: null };
+}
+
+/** `disk` is undefined if the disk has no size. */
+async function readHardware(
+  name: string,
+  disk: BlockDevice | undefined,
+): Promise<Omit<DiskFacts, keyof Contents>> {
+  const { path = `/dev/${name}`, bytes = 0, type, rotational, model } = disk ?? {};
   const read = (file: string): Promise<string> => attribute(join(systemRoots.sys, name), file);
   const isCard = type === "mmc" && (await read("device/type")) !== "MMC";
   return {
     path,
     bytes,
-    model: disk.model || printable(await read("device/name")),
-    serial: printable(await run("lsblk", ["--nodeps", "--noheadings", "--output", "SERIAL", path])),
+    model: model || printable(await read(type === "mmc" ? "device/name" : "device/model")),
+    serial: printable(await run("lsblk", ["--all", "--nodeps", "--noheadings", "--output", "SERIAL", path])),
     medium: type === "mmc" ? "eMMC" : rotational ? "hard disk" : "SSD",
     isInternal: type !== "usb" && !isCard && (await read("removable")) !== "1",
   };
@@ -69,18 +79,19 @@ async function readContents(disk: BlockDevice, devices: readonly BlockDevice[]):
     const clusterState = isForBooting ? [] : await clusterStateIn(device.path, content);
     areas.push({ path: device.path, number: device.partOf?.number ?? null, content, clusterState });
   }
-  const table = await readTable(disk.path, deps);
+  const table = await readAnyTable(disk.path, deps);
+  const starts = await Promise.all(
+    disk.partitions.map((name) => attribute(join(systemRoots.sys, name), "start")),
+  );
   const hasOwnLayout = table !== undefined && isOwnLayout(table);
   await using file = await open(disk.path);
   const isMarked = async (offset: number): Promise<boolean> =>
     (await readAt(file, offset)).toString("latin1") === markSector;
-  // A RAID member, for example, keeps the first sector of the disk's earlier use.
-  const isUnfinished = hasOwnLayout
-    ? await isMarked(efiPartition.start)
-    : (await isMarked(0)) && areas[0]?.content?.kind !== "volume-member";
+  const isUnfinished = await isMarked(hasOwnLayout ? efiPartition.start : 0);
   return {
     fault: disk.usedBy.length > 0 ? "is in use" : disk.readOnly || disk.isZoned ? "cannot be written" : null,
     areas,
+    hasHiddenPartitions: table?.partitions.some(({ start }) => !starts.includes(`${start / 512}`)) ?? false,
     hasOwnLayout,
     installation: isUnfinished ? "unfinished" : hasOwnLayout ? "finished" : null,
   };

@@ -6,6 +6,11 @@ export async function run(program: string, args: readonly string[], input = ""):
   return (await execa(program, args, { input })).stdout;
 }
 
+/** Waits for udev to create the files of new devices. A hung disk, for which udev never finishes, must not stop the work. */
+export async function settleDevices(): Promise<void> {
+  await execa("udevadm", ["settle", "--timeout=60"], { reject: false });
+}
+
 export interface Mounted extends AsyncDisposable {
   readonly path: string;
 }

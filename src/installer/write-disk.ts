@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
+import { ExecaError } from "execa";
 import { listBlockDevices, openClaimed } from "#ceph/disks/inventory.ts";
 import { readAt } from "#ceph/disks/pristine.ts";
 import type { WritableDevice } from "#ceph/disks/writable-device.ts";
@@ -9,7 +10,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import type { DiskFacts, Plan } from "./decision.ts";
 import { efiPartition, markSector, planPartitions, systemNumber, tableScript } from "./layout.ts";
 import { type Identity, writeSystem } from "./new-system.ts";
-import { run } from "./system.ts";
+import { run, settleDevices } from "./system.ts";
 
 const efiImage = "/run/efi.img";
 
@@ -65,7 +66,7 @@ async function writeTable(device: WritableDevice, isOnlyDisk: boolean): Promise<
 }
 
 async function systemPartition({ path }: WritableDevice): Promise<string> {
-  await run("udevadm", ["settle"]);
+  await settleDevices();
   const devices = await listBlockDevices();
   const disk = devices.find((one) => one.path === path);
   const found = devices.find(({ partOf }) => partOf?.disk === disk?.name && partOf?.number === systemNumber);
@@ -82,4 +83,25 @@ export async function complete({ path }: WritableDevice): Promise<void> {
   await using target = await openClaimed(path, constants.O_WRONLY);
   await target.write(await readAt(source, 0, first), 0, first, efiPartition.start);
   await target.sync();
+}
+
+/** Makes the firmware prefer the new system to any other. If the firmware refuses, returns what the owner must do. */
+export async function preferAtBoot({ path }: WritableDevice): Promise<string[]> {
+  const entry = [
+    "--disk",
+    path,
+    "--part",
+    "1",
+    "--label",
+    "MicroCeph Mesh",
+    "--loader",
+    "/EFI/debian/shimx64.efi",
+  ];
+  try {
+    await run("efibootmgr", ["--create", ...entry]);
+    return [];
+  } catch (error) {
+    if (!(error instanceof ExecaError)) throw error;
+    return ["If the machine starts another system, choose this disk in the firmware's boot menu."];
+  }
 }

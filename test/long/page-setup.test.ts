@@ -110,15 +110,21 @@ labSuite("setup links", () => {
   it("joins a further machine by its link and an approval", async () => {
     await lab.add("n4");
     await install("n4");
-    expect(await screenOf("n4", "1\n")).toContain("as soon as that cluster admits it");
     await web.page.goto(await linkOf("n4"));
     await web.page.getByRole("button", { name: /^Join / }).click();
     const words = await web.page.locator("code").innerText();
+    await lab.add("n5");
+    await expect
+      .poll(() => screenOf("n5", "1\n"), { timeout: 60_000 })
+      .toContain("as soon as that cluster admits it");
     await web.page.goto(`https://${await authorityOf("n1")}/`);
     await web.button("Approve n4").click();
     await web.sees(words, web.dialog);
     await web.submit();
     await lab.waitFor("the link of n4 to end", async () => !(await hasHash("n4")), minutes(2));
+    // Another member may choose the cluster only on a node where it has been chosen already.
+    await cluster.formed(["n1", "n2", "n3", "n4"]);
+    expect(await lab.api("n1", "POST", "/1.0/mesh/join?target=n4", {})).toMatchObject({ status: 200 });
     const session = await web.page.evaluate("localStorage.session");
     const options = ["-sk", "-H", `authorization: Bearer ${session}`, "--json", '{"cluster":"any"}'];
     expect(

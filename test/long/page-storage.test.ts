@@ -251,7 +251,8 @@ rootSuite("storage on the web page", "block devices", () => {
   });
 
   it("shows the same free space as a share", async () => {
-    await host.sh("microceph share create Plain --no-vip");
+    // The overview shows the pool that stores the most, and each pool has its own limit on unequal disks.
+    await host.sh("rbd rm --no-progress vms/stored; microceph share create Plain --no-vip");
     await web.go("Overview");
     const differenceMib = async (): Promise<number> => {
       const [, size, blocks] =
@@ -282,7 +283,7 @@ rootSuite("storage on the web page", "block devices", () => {
     await web.choose("Plain", "Empty recycle bin");
     await web.dialog.getByLabel("to confirm").fill("empty bin");
     await web.dialog.locator("[type=submit]:enabled").waitFor();
-    await host.sh("microceph share remove Plain; microceph share rename Älter Plain --yes");
+    await host.sh("microceph share rename Plain Docs --yes; microceph share rename Älter Plain --yes");
     expect(await refusalOf("empty bin")).toContain("is now the name of another share");
 
     await host.sh("microceph s3 bucket create twice --owner app");

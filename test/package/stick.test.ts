@@ -136,14 +136,19 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
     await tool("sbin/mke2fs", ["-t", "ext4", "-d", join(directory, "debian"), debian.file, "64M"]);
     const db = await disk("db", "nvme", 31, [[mib, bluestoreLabel(randomUUID(), "bluefs db")]]);
     await tool("sbin/sfdisk", ["--wipe", "never", db.file], "label: gpt\nstart=1MiB\n");
+    // Linux ignores the backup of a table whose first copy is damaged.
+    const hidden = await disk("hidden", "nvme", 31, [[mib, bluestoreLabel(randomUUID())]]);
+    await tool("sbin/sfdisk", ["--wipe", "never", hidden.file], "label: gpt\nstart=1MiB\n");
+    await run("dd", ["if=/dev/zero", `of=${hidden.file}`, "seek=2", "count=1", "conv=notrunc"]);
     decoys = [
       await disk("osd", "nvme", 31, [[0, bluestoreLabel(randomUUID())]]),
       await disk("copy", "nvme", 31, [[1024 * mib, bluestoreLabel(randomUUID())]]),
       await disk("wal", "nvme", 31, [[0, bluestoreLabel(randomUUID(), "bluefs wal")]]),
       await disk("luks", "nvme", 31, [[0, luksHeader(randomUUID())]]),
       await disk("raid", "nvme", 31, [[4096, raidSuperblock(4096)]]),
+      await disk("unknown", "nvme", 31, [[0, Buffer.from("somebody's data")]]),
       await disk("blank", "nvme", 31),
-      ...[db, backup, debian],
+      ...[db, hidden, backup, debian],
     ];
     times = writeTimes(decoys);
   }, timeout);
@@ -158,12 +163,12 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
     const refused = decoys
       .map(({ file }) => /(\w+)\.img$/.exec(file)?.[1] ?? "")
       .filter((one) => entry(one).includes("cannot be used"));
-    expect(refused).toEqual(["osd", "copy", "wal", "luks", "db", "backup"]);
+    expect(refused).toEqual(["osd", "copy", "wal", "luks", "raid", "db", "hidden", "backup"]);
     const choose = (serial: string) => pc.answers("Type the number", `${Number.parseInt(entry(serial), 10)}`);
 
     for (const [serial, loss] of Object.entries({
       debian: "osd.4, whose data is in a file",
-      raid: "cannot be inspected",
+      unknown: "cannot be inspected",
     })) {
       await choose(serial);
       await pc.answers("type: erase", "erase");

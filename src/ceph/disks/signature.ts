@@ -41,6 +41,7 @@ const magics: readonly Magic[] = [
   { what: "an encrypted device (LUKS)", kind: "luks", sample: 0, at: 0, bytes: "LUKS\xba\xbe" },
   { what: "an LVM physical volume", kind: "volume-member", sample: 512, at: 0, bytes: "LABELONE" },
   { what: "a GPT partition table", kind: "partition-table", sample: 512, at: 0, bytes: "EFI PART" },
+  { what: "a GPT partition table", kind: "partition-table", sample: 4096, at: 0, bytes: "EFI PART" },
   { what: "an xfs file system", sample: 0, at: 0, bytes: "XFSB" },
   {
     what: "a file system for backups, which may be the only copy of a cluster's data",

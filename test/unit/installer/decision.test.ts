@@ -49,7 +49,7 @@ describe("without a person", () => {
   });
 });
 
-describe.each(clusterDataKinds)("content of the kind %s", (kind) => {
+describe.each([...clusterDataKinds, "volume-member"] as const)("content of the kind %s", (kind) => {
   it("keeps a disk from getting a new table", () => {
     for (const areas of [[area(null, kind)], [area(null, "partition-table"), area(5, kind)]]) {
       expect(planOf(disk("sda", 100, { areas })).refusal).toContain("may hold the only copy");
@@ -66,6 +66,12 @@ describe.each(clusterDataKinds)("content of the kind %s", (kind) => {
     expect(layout(table, area(1, "other"), area(2, kind)).refusal).toContain("/dev/sda2");
     expect(layout(area(null, kind), area(1, "other"), area(2, "other")).refusal).toContain("/dev/sda ");
   });
+});
+
+it("refuses a disk with partitions that it could not probe, even in our own layout", () => {
+  const hidden = { ...installed, areas: [area(null, "partition-table")], hasHiddenPartitions: true };
+  expect(planOf(disk("sda", 100, hidden)).refusal).toContain("table is damaged");
+  expect(unattended(disk("sda", 100, { ...hidden, installation: "unfinished" }))).toBeUndefined();
 });
 
 it("leaves the rest of a machine's only disk for data", () => {

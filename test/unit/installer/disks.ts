@@ -16,6 +16,7 @@ export function disk(name: string, gb: number, more: Partial<DiskFacts> = {}): D
     isInternal: true,
     fault: null,
     areas: [area(null, null)],
+    hasHiddenPartitions: false,
     hasOwnLayout: false,
     installation: null,
     ...more,

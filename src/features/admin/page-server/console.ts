@@ -48,6 +48,11 @@ async function viewOf(client: ApiClient): Promise<View> {
     client.fingerprint(),
     client.pageAccess(),
   ]);
+  if (address === "localhost" && status.cluster === null)
+    return {
+      lines: [`${status.self.name} has no network address. Check its cable, and the router's DHCP.`],
+      clusters: [],
+    };
   const isMember = status.self.state === "member";
   const lines = [
     `MicroCeph Mesh on ${status.self.name}, at the address ${address}`,

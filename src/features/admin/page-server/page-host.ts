@@ -171,7 +171,8 @@ export class PageHost implements Resident {
 
   #serverDeps(port: number): PageServerDeps {
     return {
-      api: this.api,
+      // A setup link proves that the machine is its holder's, as its terminal does, so `join` counts as a choice.
+      api: new ApiClient({ socketPath: join(this.#node.settings.stateDir, "control.socket") }),
       checkSetupSecret: (secret) => this.setupSecrets.check(secret),
       exchangeAccounts: async () => {
         // Until a member has opened its cluster, it knows no other member.
