@@ -253,7 +253,7 @@ labSuite("updates on the web page", () => {
       incidents: deriveIncidents(factsAfter(set({ conditions }))),
     };
     await web.page.reload();
-    await web.sees(/0\.2\.0 .*, with an unfinished update to 0\.4\.0/, web.card("Nodes"));
+    await web.sees(/0\.2\.0 .*, with an unfinished update to 0\.5\.0/, web.card("Nodes"));
     await web.sees(/^\d+\.\d+\.\d+$/, web.card("Nodes"));
     await inspect("updates-unfinished");
     expect(await web.page.locator("main button.primary").allInnerTexts()).toEqual(["Undo the update"]);
