@@ -91,7 +91,10 @@ async function readContents(disk: BlockDevice, devices: readonly BlockDevice[]):
   return {
     fault: disk.usedBy.length > 0 ? "is in use" : disk.readOnly || disk.isZoned ? "cannot be written" : null,
     areas,
-    hasHiddenPartitions: table?.partitions.some(({ start }) => !starts.includes(`${start / 512}`)) ?? false,
+    hasHiddenPartitions:
+      table?.partitions.some(({ start }) => !starts.includes(`${start / 512}`)) ??
+      // Our mark replaces the first sector of a table, and leaves the others for a moment.
+      (areas[0]?.content?.kind === "partition-table" && !isUnfinished),
     hasOwnLayout,
     installation: isUnfinished ? "unfinished" : hasOwnLayout ? "finished" : null,
   };

@@ -136,10 +136,10 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
     await tool("sbin/mke2fs", ["-t", "ext4", "-d", join(directory, "debian"), debian.file, "64M"]);
     const db = await disk("db", "nvme", 31, [[mib, bluestoreLabel(randomUUID(), "bluefs db")]]);
     await tool("sbin/sfdisk", ["--wipe", "never", db.file], "label: gpt\nstart=1MiB\n");
-    // Linux ignores the backup of a table whose first copy is damaged.
+    // Linux ignores a table whose first sector is damaged.
     const hidden = await disk("hidden", "nvme", 31, [[mib, bluestoreLabel(randomUUID())]]);
     await tool("sbin/sfdisk", ["--wipe", "never", hidden.file], "label: gpt\nstart=1MiB\n");
-    await run("dd", ["if=/dev/zero", `of=${hidden.file}`, "seek=2", "count=1", "conv=notrunc"]);
+    await run("dd", ["if=/dev/zero", `of=${hidden.file}`, "count=1", "conv=notrunc"]);
     decoys = [
       await disk("osd", "nvme", 31, [[0, bluestoreLabel(randomUUID())]]),
       await disk("copy", "nvme", 31, [[1024 * mib, bluestoreLabel(randomUUID())]]),

@@ -265,9 +265,9 @@ function leaves(command: Command, path: readonly string[] = []): string[] {
   return command.commands.flatMap((one) => leaves(one, [...path, one.name()]));
 }
 
-/** What our own hand puts on a terminal: colours, and a line that is written anew. */
+/** What our own hand puts on a terminal: colours, and a line or a screen that is written anew. */
 const esc = String.fromCharCode(27);
-const ours = new RegExp(`${esc}\\[[0-9;]*m|\\r${esc}\\[K`, "g");
+const ours = new RegExp(`${esc}\\[[0-9;]*m|\\r${esc}\\[K|${esc}\\[H${esc}\\[2J`, "g");
 
 describe("what other nodes say cannot draw on the terminal", async () => {
   const all = leaves(await buildProgram(new TestIo()));

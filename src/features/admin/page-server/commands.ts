@@ -25,7 +25,7 @@ export const commands: CliCommand[] = [
   command(
     "console",
     "Keep this machine's name, address and health on the screen, and offer to join a cluster",
-  ).run(async (session) => (await import("./console.ts")).showConsole(session)),
+  ).run(async (session) => (await import("./machine-screen.ts")).showConsole(session)),
 
   command("disable ui", "Disable the web page on all members and end all sessions").run(({ client, print }) =>
     print(client.closePage(), () => "The web page is disabled.\n"),
