@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { waitUntil } from "#process/wait-until.ts";
 import { capture, run } from "#scripts/lab/run.ts";
 import { treesDirectory } from "#scripts/lab/trees.ts";
-import { acceleratorArguments, unpackedQemu } from "#scripts/vm/qemu.ts";
+import { acceleratorArguments, instructionClockArguments, unpackedQemu } from "#scripts/vm/qemu.ts";
 import { freePort } from "#test/support/free-port.ts";
 
 const usr = join(treesDirectory(), "vm-uefi/usr");
@@ -56,12 +56,12 @@ export class UefiMachine implements AsyncDisposable {
   }
 
   /** Starts a machine with new firmware settings. It tries to boot the disks in their order. */
-  static async start(directory: string, disks: Disk[]) {
+  static async start(directory: string, disks: Disk[], { runsCeph = false } = {}) {
     const [variables, port] = [join(directory, "variables.fd"), await freePort()];
     copyFileSync(join(usr, "share/OVMF/OVMF_VARS_4M.ms.fd"), variables);
     const [program, ...args] = [
       ...unpackedQemu(),
-      ...acceleratorArguments("tcg"),
+      ...(runsCeph ? instructionClockArguments() : acceleratorArguments("tcg")),
       ...["-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-m", "3072"],
       ...["-drive", `if=pflash,format=raw,readonly=on,file=${usr}/share/OVMF/OVMF_CODE_4M.ms.fd`],
       ...["-drive", `if=pflash,format=raw,file=${variables}`],

@@ -65,7 +65,7 @@ describe("the program as it is packed", () => {
     const librariesIn = (paths: Iterable<string>): Set<string> =>
       new Set([...paths].flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []));
     expect(librariesIn(loaded)).toEqual(new Set(["commander"]));
-    expect(librariesIn(Object.keys(bundled))).toEqual(new Set(["commander", "yaml", "@exodus/bytes"]));
+    expect(librariesIn(Object.keys(bundled))).toEqual(new Set(["commander", "uqr", "yaml", "@exodus/bytes"]));
   });
 
   const passphrase = "Grüße aus Köln";
