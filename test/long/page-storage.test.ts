@@ -286,6 +286,19 @@ rootSuite("storage on the web page", "block devices", () => {
     await host.sh("microceph share rename Plain Docs --yes; microceph share rename Älter Plain --yes");
     expect(await refusalOf("empty bin")).toContain("is now the name of another share");
 
+    await host.sh("microceph snapshot create Plain monday; microceph snapshot create Docs monday");
+    await web.go("History");
+    await web.go("Shares");
+    await web.choose("Plain", "Restore files");
+    const isIdentified = web.page.waitForResponse(
+      (one) => one.request().postData()?.includes('"name":"share"') === true,
+    );
+    await web.choose("monday", "Delete");
+    await isIdentified;
+    await host.sh("microceph share rename Plain Älter --yes; microceph share rename Docs Plain --yes");
+    expect(await refusalOf("delete snapshot")).toContain("is now the name of another share");
+    expect(await host.sh("microceph snapshot list Plain")).toContain("monday");
+
     await host.sh("microceph s3 bucket create twice --owner app");
     await web.go("Buckets");
     await web.choose("twice", "Delete");

@@ -19,6 +19,7 @@ import { outcomeTones } from "../../kit/outcome.ts";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { FileTable } from "../file-table.tsx";
+import { useSameShare } from "./same-share.ts";
 
 interface Place {
   readonly target: string;
@@ -134,7 +135,9 @@ export function Restore({ target, snapshot, path, isFile = false, preset }: Rest
     ...(canDelete && deletes && { delete: true }),
     ...(canDelete && discard.length > 0 && { discard, until, confirmed: true }),
   };
+  const checkShare = useSameShare(target);
   const restore = async (typed: string, report: Report): Promise<Ending> => {
+    await checkShare();
     const outcome = await change("restoreSnapshot", request, { typed, report, on: node }).catch(
       (error: unknown) => {
         const listedAt = Refusal.of(error).data.until;

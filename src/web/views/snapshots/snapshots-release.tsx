@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { change } from "../../change.ts";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
+import { useSameShare } from "./same-share.ts";
 
 export function ReleaseHolds({
   target,
@@ -10,13 +11,14 @@ export function ReleaseHolds({
   readonly target: string;
   readonly removed?: boolean;
 }): VNode {
+  const checkShare = useSameShare(target);
   const request = { target, confirmed: true, ...(removed && { removed }) };
   return (
     <ConfirmDialog
       title={`Release the holds of ${target}`}
       submit="Release holds"
       phrase={confirmationOf("releaseHolds", request)}
-      onConfirm={(typed) => change("releaseHolds", request, { typed })}
+      onConfirm={(typed) => checkShare().then(() => change("releaseHolds", request, { typed }))}
     >
       <p>
         The held snapshots and backups then expire as usual. They may have the only good versions of your

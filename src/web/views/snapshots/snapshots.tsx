@@ -18,6 +18,7 @@ import { Table } from "../../kit/table.tsx";
 import { labelled, localTime } from "../../model/words.ts";
 import { linkTo, usePath } from "../../router.ts";
 import { KeepFields, keepRuleOf } from "../keep-rule.tsx";
+import { useSameShare } from "./same-share.ts";
 import { FileBrowser, Restore } from "./snapshots-files.tsx";
 import { ReleaseHolds } from "./snapshots-release.tsx";
 
@@ -197,13 +198,14 @@ function ConfirmPolicy({
   keep,
   reason,
 }: Readonly<Record<"target" | "keep" | "reason", string>>): VNode {
+  const checkShare = useSameShare(target);
   const request = { target, keep, confirmed: true };
   return (
     <ConfirmDialog
       title="Keep fewer snapshots"
       submit="Save schedule"
       phrase={confirmationOf("setSnapshotPolicy", request)}
-      onConfirm={(typed) => change("setSnapshotPolicy", request, { typed })}
+      onConfirm={(typed) => checkShare().then(() => change("setSnapshotPolicy", request, { typed }))}
     >
       <Notice tone="warning">{labelled("Note", reason)}</Notice>
       <p>
@@ -282,13 +284,14 @@ function DeleteSnapshot({
   readonly target: string;
   readonly snapshot: SnapshotRow;
 }): VNode {
+  const checkShare = useSameShare(target);
   const request = { target, name: snapshot.name, confirmed: true };
   return (
     <ConfirmDialog
       title="Delete a snapshot"
       submit="Delete snapshot"
       phrase={confirmationOf("removeSnapshot", request)}
-      onConfirm={(typed) => change("removeSnapshot", request, { typed })}
+      onConfirm={(typed) => checkShare().then(() => change("removeSnapshot", request, { typed }))}
     >
       <p>
         The state of {target} on {localTime(snapshot.created_at)} can no longer be restored. Today's files and
