@@ -136,7 +136,7 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
     await tool("sbin/mke2fs", ["-t", "ext4", "-d", join(directory, "debian"), debian.file, "64M"]);
     const db = await disk("db", "nvme", 31, [[mib, bluestoreLabel(randomUUID(), "bluefs db")]]);
     await tool("sbin/sfdisk", ["--wipe", "never", db.file], "label: gpt\nstart=1MiB\n");
-    // Linux ignores a table whose first sector is damaged.
+    // Linux ignores a table whose first sector is damaged. The firmware would repair any other damage.
     const hidden = await disk("hidden", "nvme", 31, [[mib, bluestoreLabel(randomUUID())]]);
     await tool("sbin/sfdisk", ["--wipe", "never", hidden.file], "label: gpt\nstart=1MiB\n");
     await run("dd", ["if=/dev/zero", `of=${hidden.file}`, "count=1", "conv=notrunc"]);
@@ -177,6 +177,7 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
     await choose("windows");
     await pc.answers("type: erase", " Erase ");
     await pc.sees("Step 2 of 4");
+    expect(writeTimes(decoys)).toEqual(times);
   });
 
   it.each(["Step 3 of 4", "Step 4 of 4", "is installed"])(
