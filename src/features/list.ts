@@ -17,7 +17,10 @@ export const list = {
   // The residents of these three features are created in this order, because each uses the ones before it.
   "cluster/certificates": { api: await import("./cluster/certificates/routes.ts"), words: ["certificate"] },
   "admin/accounts": { api: await import("./admin/accounts/routes.ts"), words: ["account"] },
-  "admin/page-server": { api: await import("./admin/page-server/routes.ts"), words: ["ui", "disable"] },
+  "admin/page-server": {
+    api: await import("./admin/page-server/routes.ts"),
+    words: ["ui", "console", "disable"],
+  },
   "access/lan-name": { api: await import("./access/lan-name/routes.ts"), words: ["name", "disable"] },
   "lifecycle/members": { api: await import("./lifecycle/members/routes.ts"), words: ["cluster"] },
   "admin/guided-setup": { api: null, words: ["init"] },

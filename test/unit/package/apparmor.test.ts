@@ -68,6 +68,9 @@ describe("the AppArmor profile", () => {
       "ceph/runner/start-supervisor.ts",
       // It starts `ceph`, which the profile does not confine.
       "features/cluster/services/system-disk/disk-guard.ts",
+      // The installer runs only on the stick, without the profile.
+      "installer/system.ts",
+      "installer/write-disk.ts",
       "process/run-program.ts",
       "state/etcd/etcd-process.ts",
       "version/installed.ts",
