@@ -4,7 +4,7 @@ import { leastDiskBytes, systemNumber } from "./layout.ts";
 /** The media in the order in which the installer prefers them. */
 const media = ["SSD", "hard disk", "eMMC"] as const;
 
-/** The volumes of LVM and RAID, which the stick does not open, can be OSDs. */
+/** An LVM or RAID member can contain an OSD. The installer cannot check that, because it opens no such volume. */
 const preciousKinds = [...clusterDataKinds, "volume-member"] as const;
 
 /** A whole disk, or one of its partitions. */

@@ -70,7 +70,7 @@ async function changeFiles(stick: Stick, change: (directory: string) => Promise<
 }
 
 /** The public keys in a directory's `*.pub` and `authorized_keys` files. Throws USAGE for a line that is not a key. */
-export async function sshKeysIn(directory: string): Promise<string[]> {
+async function sshKeysIn(directory: string): Promise<string[]> {
   // Notepad appends ".txt", and a Mac stores a file's attributes in a second file whose name begins with "._".
   const names = (await readdir(directory)).filter((name) =>
     /^(?:[^.].*\.pub|authorized_keys)(?:\.txt)?$/i.test(name),

@@ -39,8 +39,10 @@ export async function survey(stick: string): Promise<DiskFacts[]> {
         (error: unknown) => unreadable(messageOf(error)),
       );
       facts.push({ ...hardware, ...contents });
-      // An empty card reader has no size either.
-    } else if (hardware.isInternal) facts.push({ ...hardware, ...unreadable("it reports no size") });
+    } else if (hardware.isInternal) {
+      // An external device without a size is left out, because it is usually an empty card reader.
+      facts.push({ ...hardware, ...unreadable("it reports no size") });
+    }
   }
   return facts;
 }

@@ -74,7 +74,7 @@ async function systemPartition({ path }: WritableDevice): Promise<string> {
   return found.path;
 }
 
-/** Writes the EFI partition. Its first sector comes last, and replaces the mark with one write. */
+/** Writes the EFI partition. The partition's first sector is written last, because that write removes the mark. */
 export async function complete({ path }: WritableDevice): Promise<void> {
   const first = markSector.length;
   const rest = [`skip=${first}B`, `seek=${efiPartition.start + first}B`];

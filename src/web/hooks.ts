@@ -53,7 +53,7 @@ export function useAnswer<T>(
   return state.key === key ? state : {};
 }
 
-/** The first defined value. A dialog keeps its subject's identity with it, while a name can pass to another object. */
+/** Returns the first defined value that it was given. A dialog uses it to remember which object it was opened for. */
 export function useFirst<T>(value: T | undefined): T | undefined {
   const first = useRef(value);
   first.current ??= value;

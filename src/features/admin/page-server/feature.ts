@@ -57,11 +57,9 @@ export const feature: Feature<typeof uiEndpoints> = {
     }),
     pageAccess: async (_, { daemon }) => {
       const host = daemon.resident(PageHost);
-      const [address, spec, secret] = [
-        host.ownAddress(),
-        pageSpecOf(daemon),
-        await host.setupSecrets.forConsole(),
-      ];
+      const address = host.ownAddress();
+      const spec = pageSpecOf(daemon);
+      const secret = await host.setupSecrets.forConsole();
       if (spec === null) return { address, page: null, link: null };
       const authority = hostPort(address, spec.port);
       return { address, page: `https://${authority}`, link: secret && setupLink(authority, secret) };

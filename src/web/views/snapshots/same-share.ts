@@ -14,8 +14,8 @@ async function instanceOf(target: string): Promise<string | null> {
 }
 
 /**
- * Returns a check that throws a Refusal if another share has taken the target's name since the dialog was opened. The
- * scheduled snapshots of all shares have the same names, so a request would otherwise act on that share.
+ * Returns a check that throws a Refusal if another share has taken the target's name since the dialog was opened.
+ * Scheduled snapshots have the same names in every share, so the request would otherwise succeed on the wrong share.
  */
 export function useSameShare(target: string): () => Promise<void> {
   const [opening] = useState(() => Promise.allSettled([instanceOf(target)]));
