@@ -144,7 +144,7 @@ export function changeSharePassword(
 
 /** Calls a route of the setup, whose secret is in the body. Only `/setup` has a reply. Throws a Refusal. */
 export function sendSetup(
-  path: "/setup" | "/setup/join" | "/setup/account",
+  path: "/setup" | "/setup/join" | "/setup/line" | "/setup/account",
   body: object,
 ): Promise<SetupReport> {
   return send(path, body, changeMs);

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { obtainSession, sendSetup } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
-import { JoinCluster } from "../views/join-cluster.tsx";
+import { JoinCluster, PasteLine } from "../views/join-cluster.tsx";
 import { type Credentials, Entrance, FirstAdministratorForm, SignIn } from "./sign-in.tsx";
 
 /** What the holder of a setup link can do. The link ends when this node has an account, or joins a cluster with one. */
@@ -17,11 +17,12 @@ export function Setup({ secret }: { readonly secret: string }): VNode {
   return (
     <Entrance title={answer.value === undefined ? "Set up this machine" : `Set up ${answer.value.name}`}>
       <Shown answer={answer}>
-        {({ name, members, clusters }) => (
+        {({ name, members, clusters, lineJob }) => (
           <>
             {clusters.map((offer) => (
               <JoinCluster key={offer.cluster.id} node={name} offer={offer} secret={secret} />
             ))}
+            {members.length === 0 && <PasteLine node={name} secret={secret} job={lineJob} />}
             <p>
               {members.length > 0
                 ? `The cluster consists of ${members.join(", ")}. If all of these machines are yours, create its first administrator.`

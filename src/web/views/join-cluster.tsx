@@ -1,9 +1,10 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { SetupReport } from "#features/admin/page-server/setup-routes.ts";
 import type { FingerprintReport } from "#features/cluster/mesh/contract.ts";
 import { sendSetup } from "../api.ts";
-import { Form } from "../kit/form.tsx";
-import { Notice } from "../kit/layout.tsx";
+import { Field, Form } from "../kit/form.tsx";
+import { Details, Notice } from "../kit/layout.tsx";
 
 interface JoinProps {
   /** The name of this node. */
@@ -34,5 +35,41 @@ export function JoinCluster({ node, offer: { cluster, words }, secret }: JoinPro
         disks of {node}.
       </p>
     </Form>
+  );
+}
+
+interface PasteProps extends Omit<JoinProps, "offer"> {
+  readonly job: SetupReport["lineJob"];
+}
+
+/** Takes the line from “Add a machine”, with which this node also gets the cluster's version. */
+export function PasteLine({ node, secret, job }: PasteProps): VNode {
+  if (job !== null && job.error === null) {
+    return (
+      <Notice tone="info">
+        {node} is joining the cluster: {job.step}. This page can be unavailable for a few minutes.
+      </Notice>
+    );
+  }
+  return (
+    <>
+      {job?.error && (
+        <Notice tone="warning">
+          {node} could not join: {job.error.message}. Ask the cluster for a new line, and try again.
+        </Notice>
+      )}
+      <Details summary="Join with a line, and get the cluster's version">
+        <Form
+          submit="Use this line"
+          onSubmit={(fields) => sendSetup("/setup/line", { secret, line: fields.text("line") })}
+        >
+          <Field
+            label="Line"
+            name="line"
+            hint={`On your cluster's page, choose “Add a machine”. Whoever made the line gets full control of ${node}.`}
+          />
+        </Form>
+      </Details>
+    </>
   );
 }

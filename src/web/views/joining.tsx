@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import type { PendingNode } from "#api/contract/mesh-status.ts";
 import type { Remedy } from "#health/remedies.ts";
-import { call } from "../api.ts";
+import { call, sendSetup } from "../api.ts";
 import { change } from "../change.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
@@ -10,18 +10,21 @@ import { Form } from "../kit/form.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { Card, Notice } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
-import { JoinCluster } from "./join-cluster.tsx";
+import { JoinCluster, PasteLine } from "./join-cluster.tsx";
 
 /** What a node without a cluster shows. */
 export function Fresh(): VNode {
   const { self } = useStatus();
   const clusters = useAnswer(() => call("fingerprint", {}), 3).value?.fingerprints ?? [];
+  const job = useAnswer(() => sendSetup("/setup", {}), 3).value?.lineJob ?? null;
+  const pasteLine = <PasteLine node={self.name} job={job} />;
   if (clusters.length > 0) {
     return (
       <Card title="Join a cluster">
         {clusters.map((offer) => (
           <JoinCluster key={offer.cluster.id} node={self.name} offer={offer} />
         ))}
+        {pasteLine}
       </Card>
     );
   }
@@ -36,6 +39,7 @@ export function Fresh(): VNode {
           nodes, start the cluster here. More nodes can join later.
         </p>
       </Form>
+      {pasteLine}
     </Card>
   );
 }

@@ -1041,7 +1041,7 @@ export class StubOperations implements Partial<Handlers> {
     return { enabled: false as const };
   }
   async pageAccess() {
-    return { address: "10.77.0.1", page: "https://10.77.0.1:7445", link: null };
+    return { address: "10.77.0.1", isClusterChosen: true, page: "https://10.77.0.1:7445", link: null };
   }
   async pageCertificate() {
     return { node: "n1", sha256: "AB:CD" };

@@ -48,6 +48,7 @@ export const uiEndpoints = {
     summary: "How to reach this node's web page",
     reply: z.object({
       address: z.string(),
+      isClusterChosen: z.boolean().describe("false until somebody has chosen a cluster on this node"),
       page: z.string().nullable().describe("the page's URL; null if the page is disabled"),
       link: z
         .string()

@@ -60,9 +60,11 @@ export const feature: Feature<typeof uiEndpoints> = {
       const address = host.ownAddress();
       const spec = pageSpecOf(daemon);
       const secret = await host.setupSecrets.forConsole();
-      if (spec === null) return { address, page: null, link: null };
+      const { isClusterChosen } = daemon.membership;
+      if (spec === null) return { address, isClusterChosen, page: null, link: null };
       const authority = hostPort(address, spec.port);
-      return { address, page: `https://${authority}`, link: secret && setupLink(authority, secret) };
+      const link = secret && setupLink(authority, secret);
+      return { address, isClusterChosen, page: `https://${authority}`, link };
     },
     redeemPageLink: ({ code }, { daemon }) => ({ session: daemon.resident(PageHost).logins.redeem(code) }),
   },

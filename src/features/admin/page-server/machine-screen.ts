@@ -3,6 +3,8 @@ import type { ApiClient } from "#api/client.ts";
 import { printableData } from "#cli/render/sanitize.ts";
 import type { Session } from "#cli/session.ts";
 import { messageOf } from "#errors/microceph-error.ts";
+import { lastTokenJoin, requestOfLine } from "#features/lifecycle/members/pasted-line.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 import { verdictOf } from "./sentences.ts";
 
 const redrawIntervalMs = 15_000;
@@ -19,13 +21,13 @@ export async function showConsole({ client, io }: Session): Promise<void> {
   let typed = io.ask("");
   let [shown, outcome] = ["", ""];
   while (!io.signal.aborted) {
-    const { lines, clusters } = await viewOf(client).catch(
+    const { lines, clusters } = await viewOf(client, outcome).catch(
       (error: unknown): View => ({
         lines: [`Waiting for MicroCeph Mesh: ${messageOf(error)}`],
         clusters: [],
       }),
     );
-    const text = `${printableData([...lines, ...(clusters.length > 0 ? [outcome] : [])]).join("\n")}\n`;
+    const text = `${printableData(lines).join("\n")}\n`;
     // Drawing also erases what somebody is typing.
     if (text !== shown) io.stdout.write(`${io.stdout.isTTY ? clearScreen : ""}${text}`);
     shown = text;
@@ -33,17 +35,25 @@ export async function showConsole({ client, io }: Session): Promise<void> {
     if (answer === null) return;
     if (answer === undefined) continue;
     [typed, shown] = [io.ask(""), ""];
-    const chosen = clusters.find((_, index) => answer.trim() === `${index + 1}`);
-    if (chosen === undefined) continue;
-    outcome = await client.join({ cluster: chosen.id }).then(
-      () => `This machine joins ${chosen.name} as soon as that cluster admits it.`,
-      (error: unknown) => `Cannot join ${chosen.name}: ${messageOf(error)}`,
+    outcome = await follow(client, answer.trim(), clusters).catch(
+      (error: unknown) => `Cannot join: ${messageOf(error)}`,
     );
   }
 }
 
-async function viewOf(client: ApiClient): Promise<View> {
-  const [status, { fingerprints }, { address, page, link }] = await Promise.all([
+/** Acts on the number of a cluster, or on the line from `cluster add`. Returns the sentence to show. */
+async function follow(client: ApiClient, answer: string, clusters: View["clusters"]): Promise<string> {
+  const chosen = clusters.find((_, index) => answer === `${index + 1}`);
+  if (chosen !== undefined) {
+    const { state } = await client.join({ cluster: chosen.id });
+    return state === "member" ? "" : `This machine joins ${chosen.name} as soon as that cluster admits it.`;
+  }
+  if (answer.includes("microceph")) await client.joinByToken(requestOfLine(answer, ownArchitecture));
+  return "";
+}
+
+async function viewOf(client: ApiClient, outcome: string): Promise<View> {
+  const [status, { fingerprints }, { address, isClusterChosen, page, link }] = await Promise.all([
     client.status(),
     client.fingerprint(),
     client.pageAccess(),
@@ -54,6 +64,7 @@ async function viewOf(client: ApiClient): Promise<View> {
       clusters: [],
     };
   const isMember = status.self.state === "member";
+  const job = isMember ? undefined : await lastTokenJoin(client);
   const lines = [
     `MicroCeph Mesh on ${status.self.name}, at the address ${address}`,
     "",
@@ -63,11 +74,17 @@ async function viewOf(client: ApiClient): Promise<View> {
         ? `Four words: ${words}`
         : `Join ${cluster.name}: type ${index + 1} and press Enter. Approve these words on its page: ${words}`,
     ),
-    "",
+    ...(isMember && !isClusterChosen
+      ? [
+          `If ${status.cluster?.name} is your cluster, and may erase or import old disks of this machine, type 1 and press Enter.`,
+        ]
+      : []),
+    ...(job === undefined ? [] : [job.error ? `Cannot join: ${job.error.message}` : `Joining: ${job.step}`]),
+    isMember ? "" : outcome,
     ...(link === null
       ? []
       : ["To begin, open this link:", link, ...renderUnicodeCompact(link, { border: 2 }).split("\n")]),
     ...(link === null && page !== null ? [`Sign in at ${page}`] : []),
   ];
-  return { lines, clusters: isMember ? [] : fingerprints.map(({ cluster }) => cluster) };
+  return { lines, clusters: fingerprints.map(({ cluster }) => cluster) };
 }

@@ -72,7 +72,7 @@ export class PageHost implements Resident {
     });
     const { replica, activity } = this.#accounts;
     this.#signIn = new SignIn({ replica, activity, sessions, steadyNow });
-    this.setupSecrets = new SetupSecrets(join(settings.stateDir, setupLinkFile), replica);
+    this.setupSecrets = new SetupSecrets(join(settings.stateDir, setupLinkFile), replica, sessions.sign);
     replica.onChange(() => void this.#apply());
   }
 

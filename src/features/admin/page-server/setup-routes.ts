@@ -1,10 +1,13 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { z } from "zod";
 import type { ApiClient } from "#api/client.ts";
+import type { Job } from "#api/contract/jobs.ts";
 import { syncReply } from "#api/envelopes.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { FingerprintReport } from "#features/cluster/mesh/contract.ts";
+import { lastTokenJoin, requestOfLine } from "#features/lifecycle/members/pasted-line.ts";
 import { oneAtATime } from "#process/one-at-a-time.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 import { bodyOf, callerOf, type SessionRouteDeps } from "./session-routes.ts";
 
 export interface SetupRouteDeps extends SessionRouteDeps {
@@ -13,7 +16,7 @@ export interface SetupRouteDeps extends SessionRouteDeps {
   /** Exchanges the accounts with every member, and returns the names of those that did not answer. */
   readonly exchangeAccounts: () => Promise<readonly string[]>;
   readonly addAdministrator: (name: string, password: string) => Promise<unknown>;
-  readonly api: Pick<ApiClient, "mesh" | "fingerprint" | "join">;
+  readonly api: Pick<ApiClient, "mesh" | "fingerprint" | "join" | "joinByToken" | "jobs">;
 }
 
 /** All that the holder of a setup link learns. */
@@ -23,6 +26,8 @@ export interface SetupReport {
   readonly members: readonly string[];
   /** The clusters that this node can join. */
   readonly clusters: FingerprintReport["fingerprints"];
+  /** The job of the last pasted line, while this node has no cluster. */
+  readonly lineJob: Pick<Job, "step" | "error"> | null;
 }
 
 const secret = z.string().max(64);
@@ -31,22 +36,36 @@ const text = z.string().max(1024);
 /** The routes for a setup link, which can only join a cluster and create the first account. */
 export function addSetupRoutes(app: FastifyInstance, deps: SetupRouteDeps): void {
   const { api, checkSetupSecret } = deps;
+  const checkOwner = (request: FastifyRequest): Promise<void> => {
+    const body = bodyOf(request, z.object({ secret: secret.optional() }));
+    return body.secret === undefined
+      ? checkAdministratorOfFreshNode(request, deps)
+      : checkSetupSecret(body.secret);
+  };
+
   app.post("/setup", async (request) => {
-    await checkSetupSecret(bodyOf(request, z.object({ secret })).secret);
+    await checkOwner(request);
     const [{ self, members }, { fingerprints }] = await Promise.all([api.mesh(), api.fingerprint()]);
+    const job = self.state === "member" ? undefined : await lastTokenJoin(api);
     return syncReply({
       name: self.name,
       members: members.map(({ name }) => name),
       clusters: self.state === "member" ? [] : fingerprints,
+      lineJob: job === undefined ? null : { step: job.step, error: job.error },
     } satisfies SetupReport);
   });
 
   app.post("/setup/join", async (request) => {
-    const body = bodyOf(request, z.object({ secret: secret.optional(), cluster: text }));
-    await (body.secret === undefined
-      ? checkAdministratorOfFreshNode(request, deps)
-      : checkSetupSecret(body.secret));
-    await api.join({ cluster: body.cluster });
+    await checkOwner(request);
+    await api.join(bodyOf(request, z.object({ cluster: text })));
+    return syncReply({});
+  });
+
+  app.post("/setup/line", async (request) => {
+    await checkOwner(request);
+    await api.joinByToken(
+      requestOfLine(bodyOf(request, z.object({ line: z.string().max(8192) })).line, ownArchitecture),
+    );
     return syncReply({});
   });
 

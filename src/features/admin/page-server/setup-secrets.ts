@@ -1,10 +1,11 @@
+import { hash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { SharedState } from "#features/admin/accounts/state.ts";
 import { readFileIfPresent, syncDirectory } from "#files/atomic-file.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
-import { newSetupSecret, setupHash } from "#state/setup-link.ts";
+import { setupHash } from "#state/setup-link.ts";
 
 /**
  * The secrets of the setup links of a machine that the stick has installed: one is on the stick, and one on the console.
@@ -13,10 +14,19 @@ import { newSetupSecret, setupHash } from "#state/setup-link.ts";
 export class SetupSecrets {
   readonly #file: string;
   readonly #accounts: Pick<Replica<SharedState>, "state" | "current">;
-  readonly #consoleSecret = newSetupSecret();
+  readonly #consoleSecret: string;
   #haveEnded = false;
 
-  constructor(file: string, accounts: Pick<Replica<SharedState>, "state" | "current">) {
+  constructor(
+    file: string,
+    accounts: Pick<Replica<SharedState>, "state" | "current">,
+    sign: (bytes: Uint8Array) => Uint8Array,
+  ) {
+    // An open page must keep its link when microcephd restarts, as it does to install the cluster's version.
+    this.#consoleSecret = hash("sha256", sign(Buffer.from("microceph\0setup-link")), "base64url").slice(
+      0,
+      22,
+    );
     this.#file = file;
     this.#accounts = accounts;
   }

@@ -20,6 +20,7 @@ export type HostTask = { readonly id: string } & (
 );
 
 type Member = Pick<MemberContext, "options" | "self" | "journal" | "presence">;
+type Settings = MemberContext["options"]["settings"];
 
 /** A request can be repeated only while its decision is open, so a short memory of IDs is enough. */
 const rememberedTasks = 100;
@@ -34,11 +35,20 @@ export function startHostTask(
   task: HostTask,
   host: LocalHost = localHost(cluster.options.settings),
 ): Promise<void> {
-  const directory = hostTaskDirectory(cluster.options.settings.stateDir);
+  return startTask(cluster.options.settings, task, host, () => reachesPeer(cluster));
+}
+
+export function startTask(
+  settings: Settings,
+  task: HostTask,
+  host: LocalHost,
+  hasPeers: () => boolean,
+): Promise<void> {
+  const directory = hostTaskDirectory(settings.stateDir);
   return starts.run([directory], async () => {
     const last = await readTask(directory);
     if (last?.earlier.includes(task.id)) return;
-    const stored = last?.id === task.id ? last : await recordTask(cluster, task, last, host);
+    const stored = last?.id === task.id ? last : await recordTask(settings, task, last, host, hasPeers);
     if ((await taskState(directory, stored, host.bootId)).state !== "running") return;
     if (stored.action === "reboot") await rebootOnce(directory, stored.id, host);
     else await host.runScript("start", directory);
@@ -73,12 +83,12 @@ export async function startDownload(
 }
 
 async function recordTask(
-  cluster: Member,
+  { name, stateDir }: Settings,
   task: HostTask,
   last: StoredTask | null,
   host: LocalHost,
+  hasPeers: () => boolean,
 ): Promise<StoredTask> {
-  const { name, stateDir } = cluster.options.settings;
   const directory = hostTaskDirectory(stateDir);
   if (task.action === "reboot" && !host.canReboot)
     throw new MicrocephError("USAGE", `this installation cannot reboot ${name}. Reboot the host yourself`);
@@ -103,7 +113,7 @@ async function recordTask(
     downloadOnly: false,
     ...task,
     bootId: host.bootId,
-    hadPeers: reachesPeer(cluster),
+    hadPeers: hasPeers(),
     earlier: last === null ? [] : [last.id, ...last.earlier].slice(0, rememberedTasks),
   };
   await writeTask(directory, stored);
@@ -160,7 +170,7 @@ function notDeb(name: string): string {
 }
 
 export async function readHostState(
-  settings: MemberContext["options"]["settings"],
+  settings: Settings,
   host: LocalHost = localHost(settings),
 ): Promise<HostState> {
   const { installation, canReboot, bootId } = host;

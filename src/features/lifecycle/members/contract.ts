@@ -13,6 +13,7 @@ import {
   unchangedFlag,
 } from "#api/contract/shape.ts";
 import { disconnectClients } from "#features/cluster/config/contract.ts";
+import { offeredPackage } from "#features/lifecycle/releases/contract.ts";
 import { ipAddress } from "#ids/address.ts";
 import { label, plainName } from "#ids/label.ts";
 
@@ -91,6 +92,9 @@ export type ShownTokenReply = Shape<typeof shownToken>;
 const tokenParams = z.strictObject({ name: z.string().min(1).max(63) });
 export const tokenJoinRequest = z.strictObject({
   token: z.string().min(16).max(2048),
+  package: offeredPackage
+    .optional()
+    .describe("the cluster's Debian package, which a fresh node with an earlier version installs first"),
   microcephIp: ipAddress.optional().describe("an address that is assigned to this node"),
   availabilityZone: plainName(63).optional(),
 });

@@ -93,9 +93,9 @@ export const feature: Feature<typeof clusterEndpoints> = {
       revokeToken(cluster, name, daemon.now());
       return { name };
     },
-    joinByToken: (request, { daemon, start }) => {
+    joinByToken: (request, { daemon, join }) => {
       checkTokenJoin(daemon, request);
-      return start(tokenJoinJob, request);
+      return join(tokenJoinJob, request);
     },
     planRemoval: (request, { daemon, signal }) =>
       planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),

@@ -4,6 +4,7 @@ import type { ResultOf } from "#api/contract/endpoint.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { isDeferred } from "#control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { installOffered } from "#features/lifecycle/releases/offered-package.ts";
 import { hashOfToken, tokenIdOf } from "#mesh/identity/token-proof.ts";
 import { defineJob, type NodeWork, type Remembers } from "#node/define-job.ts";
 import { openTokens } from "#node/member/admission/token-use.ts";
@@ -74,7 +75,7 @@ export const tokenJoinJob = defineJob({
 });
 
 async function joinByToken(
-  { token, microcephIp, availabilityZone }: TokenJoin,
+  { token, microcephIp, availabilityZone, package: offered }: TokenJoin,
   tools: NodeWork & Remembers<z.infer<typeof memorySchema>>,
 ): Promise<ResultOf<typeof clusterEndpoints.joinByToken>> {
   const { daemon } = tools;
@@ -99,10 +100,11 @@ async function joinByToken(
     membership.join(content.cluster);
     await checkOwnKey(tools);
     try {
+      if (offered !== undefined) await installOffered(offered, tools);
       await shown(content, lobbies, tools);
     } catch (error) {
       // It is as if nobody had asked: neither bound to that cluster nor looking for it.
-      if (isMicrocephError(error, "TOKEN_REFUSED")) {
+      if (isMicrocephError(error) && !tools.signal.aborted) {
         forget();
         chooseAddress(daemon.store, undefined);
         membership.joinAny();

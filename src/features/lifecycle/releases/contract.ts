@@ -118,6 +118,14 @@ export const storedName = z
 export const storedFiles = z.object({ architecture, files: z.array(storedName) });
 export const fileChunk = z.object({ data: z.string().describe("in base64; empty at the end of the file") });
 
+export const offeredPackage = z.strictObject({
+  build,
+  sha256,
+  size: z.int().min(1),
+  urls: z.array(z.url({ protocol: /^https?$/ })).max(2),
+});
+export type OfferedPackage = Shape<typeof offeredPackage>;
+
 export const releaseEndpoints = {
   updateOffer: {
     summary: "The update settings, the result of the last check, and the release that is available",

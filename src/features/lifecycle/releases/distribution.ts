@@ -1,20 +1,16 @@
 // How a rollout gets its package onto the members (docs/design/updates.md).
+
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { MemberWork } from "#node/define-job.ts";
 import type { NamedMember } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { requestFor, runJobOn } from "#node/member-job.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 import { checkSource } from "./check.ts";
 import { clusterBuild, missingArchitecture, versionRefusal } from "./choice.ts";
 import type { FetchRequest, ReleaseSummary } from "./contract.ts";
 import { fileName } from "./file-store.ts";
-import {
-  awaitRecord,
-  fileStoreOf,
-  obtainPackage,
-  ownArchitecture,
-  requireVersionSteps,
-} from "./local-package.ts";
+import { awaitRecord, fileStoreOf, obtainPackage, requireVersionSteps } from "./local-package.ts";
 import { combinedError, type MemberFailure } from "./member-errors.ts";
 import { type AllowedSeries, nextRelease, unapprovedSeriesIn } from "./offer.ts";
 import { type Inventory, inventories, inventoryOf } from "./origins.ts";

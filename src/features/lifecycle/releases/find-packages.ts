@@ -1,11 +1,12 @@
 // Finds the original packages of a build in the repository, in the members' stores, and on this host.
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 import { channels } from "./channels.ts";
 import type { ReleaseSummary } from "./contract.ts";
 import { fileName } from "./file-store.ts";
 import { keptPackage } from "./kept-package.ts";
-import { fileStoreOf, ownArchitecture } from "./local-package.ts";
+import { fileStoreOf } from "./local-package.ts";
 import { memberOrigins, originAt } from "./origins.ts";
 import { readPackageFields } from "./own-package.ts";
 import type { ServedPackage } from "./package-server.ts";

@@ -1,4 +1,5 @@
 // The shell line that installs the cluster's version on a stock Debian or Ubuntu host (docs/design/updates.md).
+// Old USB sticks parse it (members/pasted-line.ts), and only they need `size`.
 import { shellWord } from "#ids/shell-word.ts";
 import { asRoot } from "./join-line.ts";
 
@@ -13,6 +14,7 @@ export interface LineFacts {
   readonly packages: readonly {
     readonly architecture: string;
     readonly sha256: string;
+    readonly size: number;
     /** The path in the repository; null if the repository lacks the file. */
     readonly file: string | null;
   }[];
@@ -28,8 +30,8 @@ export const discCheck = {
 /** A stock host may lack curl, wget and sudo, but it has apt-helper. The script avoids single quotes to stay readable. */
 export function installLine({ build, expiresAtMs, repository, member, packages }: LineFacts): string {
   const cases = packages.map(
-    ({ architecture, sha256, file }) =>
-      `${architecture}) hash=${sha256} file=${repository === null ? "" : (file ?? "")};;`,
+    ({ architecture, sha256, size, file }) =>
+      `${architecture}) hash=${sha256} size=${size} file=${repository === null ? "" : (file ?? "")};;`,
   );
   const download = [
     "rm -f $deb",

@@ -20,10 +20,6 @@ import { lastCheck, memberVersions, type PackageRecord, packageRecords } from ".
 import { requireSource, sourceOf } from "./settings.ts";
 import { verifyIndex } from "./signature.ts";
 
-/** Debian's name for this member's architecture. */
-export const ownArchitecture: string =
-  { x64: "amd64", ppc64: "ppc64el" }[process.arch as string] ?? process.arch;
-
 export function fileStoreOf({ options }: Pick<MemberContext, "options">): FileStore {
   return new FileStore(options.settings.stateDir);
 }

@@ -26,7 +26,7 @@ const others = new Map(
   ),
 );
 const deps = {
-  api: { mesh: vi.fn(), fingerprint: vi.fn(), join: vi.fn() },
+  api: { mesh: vi.fn(), fingerprint: vi.fn(), join: vi.fn(), joinByToken: vi.fn(), jobs: vi.fn() },
   checkSetupSecret: vi.fn(async () => {}),
   exchangeAccounts: vi.fn(async (): Promise<string[]> => []),
   addAdministrator: vi.fn(async () => {}),

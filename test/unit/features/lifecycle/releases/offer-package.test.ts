@@ -16,13 +16,14 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { requestOfLine } from "#features/lifecycle/members/pasted-line.ts";
 import { installLine, type LineFacts } from "#features/lifecycle/releases/install-line.ts";
 import { joinLine } from "#features/lifecycle/releases/join-line.ts";
-import { ownArchitecture } from "#features/lifecycle/releases/local-package.ts";
 import { offerPackage } from "#features/lifecycle/releases/offer-package.ts";
 import { bytesPerSecond, PackageServer } from "#features/lifecycle/releases/package-server.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 import { makePackage, sampleKey, signedSample } from "#test/support/release-repository.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 
 const work = mkdtempSync(join(tmpdir(), "offer-"));
 const { signal } = new AbortController();
@@ -115,7 +116,7 @@ async function lineFor(location: string, changes: Partial<LineFacts> = {}): Prom
     repository: `${url}/moved`,
     member: await server.offer("127.0.0.1", [{ ...file, location }], 600_000),
     packages: [
-      { architecture: "other", sha256: "0".repeat(64), file: "pool/other.deb" },
+      { architecture: "other", sha256: "0".repeat(64), size: 1, file: "pool/other.deb" },
       { ...file, file: "pool/a.deb" },
     ],
     ...changes,
@@ -161,6 +162,27 @@ it("gets the repository's file through the member, and keeps the repository's ad
   expect(line).toMatch(/^[ -~]+$/);
   expect(await newHost()(line)).toMatchObject({ hasFailed: false });
   expect(requests.map(decodeURIComponent)).toEqual([`${repository.slice(url.length)}/a.deb`, "/pool/a.deb"]);
+});
+
+it("gives a machine from the stick the same package and token, without a shell", async () => {
+  const line = joinLine(await lineFor(deb, { repository: `${url}/it's` }), "TO-KEN_1");
+  const urls = [
+    `${url}/it's/pool/a.deb`,
+    expect.stringMatching(`^http://127.0.0.1:\\d+/${file.sha256}.deb$`),
+  ];
+  const expected = {
+    token: "TO-KEN_1",
+    package: { build: "9.1", sha256: file.sha256, size: file.size, urls },
+  };
+  const mailed = ` ${line.replace(/.{76}/g, "$&\r\n")}\n`;
+  for (const pasted of [line, mailed]) expect(requestOfLine(pasted, ownArchitecture)).toEqual(expected);
+  expect(requestOfLine(line, "riscv64")).toEqual({ token: "TO-KEN_1" });
+  const offline = joinLine(await lineFor(deb, { repository: null, member: "http://[fd00::1]:6801" }), "T");
+  expect(requestOfLine(offline, ownArchitecture).package?.urls).toEqual([
+    `http://[fd00::1]:6801/${file.sha256}.deb`,
+  ]);
+  for (const part of ["", "reboot", line.slice(100), line.slice(0, line.indexOf("KEN_1"))])
+    expect(() => requestOfLine(part, ownArchitecture)).toThrow("this is not the whole line");
 });
 
 it("installs nothing after a wrong hash, an ended offer, or on another architecture", async () => {
@@ -229,9 +251,9 @@ it("takes the hashes from the signed list of any channel, if the repository stil
   const lists = join(signedSample, "dists/edge/by-hash/SHA256");
   const [listed] = JSON.parse(readFileSync(join(lists, readdirSync(lists)[0] ?? ""), "utf8"));
   expect(packages).toHaveLength(2);
-  for (const { architecture, sha256, file } of listed.packages) {
+  for (const { architecture, sha256, size, file } of listed.packages) {
     expect(packages).toContainEqual({ architecture, sha256, url: `${url}/${file}` });
-    expect(line).toContain(`${architecture}) hash=${sha256} file=${file};;`);
+    expect(line).toContain(`${architecture}) hash=${sha256} size=${size} file=${file};;`);
   }
   const stranger = clusterOf(
     { n1: current },
