@@ -1,6 +1,13 @@
 // The steps of .github/workflows/release.yml. docs/publish.md describes the workflow.
 // This script holds the signing key, so neither it nor its imports may load an npm package or a built file.
-import { appendFileSync, existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  globSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { machineArchitecture, mirrorOf } from "./debian/debian.ts";
@@ -49,14 +56,20 @@ async function collectSources(tag: string, work: string): Promise<void> {
   const inImage = JSON.parse(readFileSync(join(built, "image-packages.json"), "utf8"));
   const newest = await unverifiedNewest(new Github(), work);
   const published = newest !== undefined && tagOf(newest.version) === tag ? newest.packages : [];
-  const wanted = sourcesOf([...packages.flatMap(({ bundled }) => bundled), ...inImage]).filter(
-    (source) => !published.some(({ sources }) => sources.includes(source)),
+  const onStick = globSync(join(built, "stick-sources.json")).flatMap((path) =>
+    JSON.parse(readFileSync(path, "utf8")),
   );
+  const all = new Set<string>([
+    ...sourcesOf([...packages.flatMap(({ bundled }) => bundled), ...inImage]),
+    ...onStick,
+  ]);
+  const wanted = [...all].filter((source) => !published.some(({ sources }) => sources.includes(source)));
   const keyring = join(work, "debian.gpg");
   run("sh", [join(import.meta.dirname, "debian/keyring.sh"), keyring]);
   const places = {
     lines: [tested.suite, ...tested.otherSuites].map(
-      (suite) => `deb-src [signed-by=${keyring} check-valid-until=no] ${mirrorOf(suite)} ${suite} main`,
+      (suite) =>
+        `deb-src [signed-by=${keyring} check-valid-until=no] ${mirrorOf(suite)} ${suite} main non-free-firmware`,
     ),
     architecture: machineArchitecture(),
     // No signed list covers these files, so the default is HTTPS.

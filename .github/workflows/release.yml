@@ -85,6 +85,10 @@ jobs:
         run: |
           sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- image --node amd64=dist/node/amd64
           sudo chown "$(id -u)" dist/packages
+      # A machine from an older stick gets a later build from its cluster, so a rebuild needs no stick.
+      - name: Build the USB stick
+        if: steps.compare.outputs.due == 'true' && github.event_name == 'push'
+        run: sudo env "PATH=$PATH" npm run package -- stick --package dist/packages/microceph-mesh_*_amd64.deb
       - name: Collect the sources
         if: steps.compare.outputs.due == 'true'
         run: node scripts/publish.ts sources "$TAG"

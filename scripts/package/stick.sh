@@ -1,5 +1,6 @@
 #!/bin/sh
 # Builds the image of the USB stick: stick.sh PACKAGE INSTALLER IMAGE
+# It also writes IMAGE.sources, in which each line names source packages as `NAME (= VERSION)`.
 # PACKAGE is our Debian package, and INSTALLER is the bundle of src/installer. package-stick.ts is the caller.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -11,7 +12,8 @@ leave_tree "$@"
 package=$1 installer=$2 image=$3
 files=$here/../../packaging/stick
 packages=$(grep -v '^#' "$files/packages.txt" | xargs | tr ' ' ,)
-base=$trees/stick-tree-$(recipe "$packages")
+security="deb $(mirror_of trixie-security) trixie-security main non-free-firmware"
+base=$trees/stick-tree-$(recipe "$packages $security")
 log=$trees/log-stick
 mkdir -p "$trees"
 exec 7>"$trees/.lock-stick"
@@ -20,6 +22,7 @@ flock 7
 
 # shellcheck disable=SC2016 # The hook's shell expands its argument.
 bootstrap "$base" --variant=minbase --architectures=amd64 --components=main,non-free-firmware --include="$packages" \
+  --setup-hook="echo '$security' >>\"\$1/etc/apt/sources.list\"" \
   --essential-hook='mkdir -p "$1/usr/share/initramfs-tools/modules.d" && echo squashfs >"$1/usr/share/initramfs-tools/modules.d/stick"' \
   --essential-hook='echo "grub-efi-amd64 grub2/force_efi_extra_removable boolean true" | chroot "$1" debconf-set-selections'
 
@@ -77,4 +80,7 @@ run_in "$base" '
   cat gap.img data.img efi.img tree.img gap.img >stick.img
   printf "%s\n" "label: gpt" "first-lba: 34" "start=1MiB, size=32MiB, type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7" "size=128MiB, type=uefi" \
     "size=$(($(stat -c %s tree.img) / 512)), type=linux, uuid=$(cat uuid)" | sfdisk --quiet stick.img'
+# shellcheck disable=SC2016 # dpkg-query expands the fields.
+dpkg-query --admindir="$base/var/lib/dpkg" --show \
+  --showformat='${source:Package} (= ${source:Version}), ${Built-Using}, ${Static-Built-Using}\n' >"$image.sources"
 mv "$work/stick.img" "$image"

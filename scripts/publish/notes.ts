@@ -47,7 +47,7 @@ function notesText(github: Github, channel: Channel, build: string, keyHash: str
         `microceph update channel ${channel} --source ${url} --key ${keyringName}`,
       ].join("\n"),
     ),
-    `## Contents\n- [releases.md](${url}/dists/${channel}/releases.md) lists the security fixes and the bundled packages.\n- The S3 image is \`${imageOf(github, channel)}\`, for amd64.\n- The files \`sources_BUILD.tar.NN\` below hold the sources of the bundled Debian packages. A later build adds only the sources that have changed. To unpack the parts of one build, run \`cat sources_BUILD.tar.* | tar -x\`.`,
+    `## Contents\n- [releases.md](${url}/dists/${channel}/releases.md) lists the security fixes and the bundled packages.\n- The file \`microceph-stick_BUILD_amd64.img\` below installs a blank machine from a USB stick. To check the download, run \`sha256sum --check microceph-stick_*.sha256\`.\n- The S3 image is \`${imageOf(github, channel)}\`, for amd64.\n- The files \`sources_BUILD.tar.NN\` below hold the sources of the bundled Debian packages. A later build adds only the sources that have changed. To unpack the parts of one build, run \`cat sources_BUILD.tar.* | tar -x\`.`,
   ].join("\n\n");
 }
 

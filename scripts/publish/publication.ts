@@ -48,7 +48,12 @@ async function addBuild(
     if (paths.length > 0) return paths;
     throw new ReleaseError("PACKAGE_INVALID", `The build has left no file ${pattern}. Run all jobs again.`);
   };
-  const attachments = [...find("sources_*.tar.*"), ...find("*.cdx.json")];
+  // Only a tag's first build has a stick. Its checksum is uploaded before the image.
+  const stick = globSync(join(directory, "microceph-stick_*.img")).flatMap((path) => [
+    `${path}.sha256`,
+    path,
+  ]);
+  const attachments = [...find("sources_*.tar.*"), ...find("*.cdx.json"), ...stick];
   const [image = ""] = find("microceph-s3_*.tar");
   hosted.local.add(packages);
   const files = await ReleaseFiles.open(github, tag);

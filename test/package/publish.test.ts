@@ -121,7 +121,10 @@ it("publishes a tag in edge with its sources and image, and a stock Debian 13 in
     PREPARED: smallBuild(work, build(1), { fixes: ["CVE-2026-1111"] }),
   });
   expect([await readAsMember("edge"), await readAsMember("stable")]).toEqual([build(1), undefined]);
-  expect(sourcesOf(1)).toEqual(["bash_5", "samba_1", "zlib_1.3"]);
+  expect(sourcesOf(1)).toEqual(["bash_5", "linux_6", "samba_1", "zlib_1.3"]);
+  const stick = "microceph-stick_1_amd64.img";
+  const [image, sum] = [github.asset(`v1.0.0/${stick}`)?.content, github.text(`v1.0.0/${stick}.sha256`)];
+  expect(sum).toBe(`${sha256Of(Buffer.from(image ?? []))}  ${stick}\n`);
   expect(await imageBuild("edge")).toBe(build(1));
   const output = await installFromNotes();
   expect(output).toContain(`exit 0, installed: ${build(1)}, left: .`);

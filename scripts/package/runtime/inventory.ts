@@ -21,6 +21,11 @@ export interface RuntimePackage {
 /** The runtime's `security-fixes.json`: the CVE IDs that the changelog of each source package names. */
 export type SecurityFixes = Readonly<Record<string, readonly string[]>>;
 
+/** Turns each `NAME (= VERSION)` of a text into `NAME=VERSION`. */
+export function sourcesIn(text: string): string[] {
+  return [...new Set(text.matchAll(/([^\s,]+) \(= ([^)]+)\)/g).map(([, name, at]) => `${name}=${at}`))];
+}
+
 export function describePackage(path: string): RuntimePackage {
   const fields = "Package Version Architecture source:Package source:Version Built-Using Static-Built-Using";
   const format = `--showformat=${fields.replace(/(\S+) ?/g, "$${$1}|")}`;
@@ -28,9 +33,8 @@ export function describePackage(path: string): RuntimePackage {
     "dpkg-deb",
     ["-W", format, path],
   ).split("|");
-  const named = [...using.join().matchAll(/([^\s,]+) \(= ([^)]+)\)/g)].map(([, one, at]) => `${one}=${at}`);
   const sha256 = createHash("sha256").update(readFileSync(path)).digest("hex");
-  return { name, version, architecture, source, sourceVersion, builtUsing: [...new Set(named)], sha256 };
+  return { name, version, architecture, source, sourceVersion, builtUsing: sourcesIn(using.join()), sha256 };
 }
 
 /** Read the Debian changelogs in a tree of unpacked packages. */

@@ -26,7 +26,8 @@ export function promotion(build: string): Trigger {
 /**
  * The programs that the build job calls. `npm` copies the build in PREPARED. Without that variable, it really builds the
  * package, but only for this machine's architecture, with the running Node.js, and without the check of the modules' layouts. The release check takes
- * over an hour, so a stand-in passes unless CHECK is `fails`. The image is always the small one in PREPARED or IMAGE.
+ * over an hour, so a stand-in passes unless CHECK is `fails`. The image is always the small one in PREPARED or IMAGE,
+ * and the stick is a few bytes.
  */
 const standInPrograms = {
   sudo: 'exec "$@"',
@@ -43,6 +44,9 @@ const standInPrograms = {
     "run verify -- --release") [ "$CHECK" != fails ] && cd dist/packages && sha256sum ./*_amd64.deb >VERIFIED &&
       if [ "$CHECK" = changes ]; then for deb in ./*_amd64.deb; do echo >>"$deb"; done; fi ;;
     "run package -- image --node amd64=dist/node/amd64") [ -z "$IMAGE" ] || cp "$IMAGE"/* dist/packages ;;
+    "run package -- stick --package dist/packages/microceph-mesh_1.0.0+"*_amd64.deb) cd dist/packages
+      echo '["bash=5", "linux=6"]' >stick-sources.json; echo stick >microceph-stick_1_amd64.img
+      sha256sum microceph-stick_1_amd64.img >microceph-stick_1_amd64.img.sha256 ;;
     "run package -- snap --node amd64=dist/node/amd64") ;;
     *) exit 1 ;;
   esac`,
