@@ -8,4 +8,4 @@ leave_tree "$@"
 log=$trees/log-vm-uefi
 mkdir -p "$trees"
 bootstrap "$trees/vm-qemu" --variant=extract --include=qemu-system-x86
-bootstrap "$trees/vm-uefi" --variant=extract --include=ovmf,mtools,ntfs-3g,fdisk,e2fsprogs,openssh-client
+bootstrap "$trees/vm-uefi" --variant=extract --include=ovmf,mtools,ntfs-3g,fdisk,e2fsprogs,openssh-client,squashfs-tools

@@ -1,51 +1,21 @@
-// The USB stick in emulated PCs with Secure Boot. MICROCEPH_TRIAL_STICK names an image that has already been built.
+// The USB stick in emulated PCs with Secure Boot. stick-life.test.ts continues with the installed machines.
 import { randomUUID } from "node:crypto";
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { open } from "node:fs/promises";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "#scripts/lab/layout.ts";
 import { run } from "#scripts/lab/run.ts";
 import { bluestoreLabel, luksHeader, raidSuperblock } from "#test/support/store-marks.ts";
+import { builtStick, prepare, timeout } from "./support/stick.ts";
 import { type Disk, tool, UefiMachine } from "./support/uefi-machine.ts";
 
-const timeout = 3_600_000;
 const mib = 2 ** 20;
 const work = mkdtempSync("/var/tmp/microceph-stick-");
-let image = process.env.MICROCEPH_TRIAL_STICK ?? "";
+let image: string;
 
 beforeAll(async () => {
-  await run("sh", [join(checkout, "scripts/vm/uefi.sh")], { deadlineMs: timeout });
-  if (image !== "") return;
-  const build = [
-    join(checkout, "scripts/package-stick.ts"),
-    "--package",
-    process.env.MICROCEPH_TRIAL_DEB ?? "",
-  ];
-  await run(process.execPath, build, { deadlineMs: timeout });
-  [image = ""] = globSync(join(checkout, "dist/packages/microceph-stick_*.img"));
+  image = await builtStick();
 }, timeout);
 afterAll(() => rmSync(work, { recursive: true }));
-
-/** A directory for one machine, with a stick on which the owner has saved a public key with Notepad. */
-async function prepare(name: string) {
-  const directory = join(work, name);
-  mkdirSync(directory);
-  const stick: Disk = { file: join(directory, "stick.img"), bus: "usb" };
-  await run("cp", [image, stick.file], { deadlineMs: timeout });
-  await tool("bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", join(directory, "id")]);
-  const saved = join(directory, "My key.pub.txt");
-  writeFileSync(saved, `\ufeff${readFileSync(join(directory, "id.pub"), "utf8").trim()}\r\n`, "utf16le");
-  await tool("bin/mcopy", ["-i", `${stick.file}@@1M`, saved, "::"]);
-  const disk = async (serial: string, bus: Disk["bus"], gb: number, contents: [number, Buffer][] = []) => {
-    const file = join(directory, `${serial}.img`);
-    await using handle = await open(file, "w");
-    await handle.truncate(gb * 1e9);
-    for (const [offset, bytes] of contents) await handle.write(bytes, 0, bytes.length, offset);
-    return { file, bus };
-  };
-  return { directory, stick, disk, start: (...disks: Disk[]) => UefiMachine.start(directory, disks) };
-}
 
 const writeTimes = (disks: Disk[]) => disks.map(({ file }) => statSync(file, { bigint: true }).mtimeNs);
 
@@ -54,7 +24,7 @@ describe("a blank machine with one NVMe disk", { timeout }, () => {
   let nvme: Disk;
 
   it("installs without a key press, and powers off", async () => {
-    machine = await prepare("blank");
+    machine = await prepare(image, join(work, "blank"));
     nvme = await machine.disk("only", "nvme", 80);
     await using pc = await machine.start(machine.stick, nvme);
     const list = await pc.sees("The installation on /dev/nvme0n1 begins");
@@ -118,7 +88,7 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
   let times: bigint[];
 
   beforeAll(async () => {
-    machine = await prepare("windows");
+    machine = await prepare(image, join(work, "windows"));
     const { disk, directory } = machine;
     const ntfs = await disk("ntfs", "ahci", 0.016);
     await tool("sbin/mkntfs", ["--force", "--fast", "--quiet", ntfs.file]);

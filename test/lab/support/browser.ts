@@ -11,11 +11,15 @@ export function browserOn(lab: Lab, node: string, folder: string): Promise<Brows
 }
 
 /** Debian's Chromium, started through the shell command `prefix`. */
-export async function browserThrough(prefix: string, folder: string): Promise<Browser> {
+export async function browserThrough(prefix: string, folder: string, args: string[] = []): Promise<Browser> {
   const executablePath = join(folder, "chromium");
   const script = `#!/bin/sh\nexec ${prefix} chromium --no-proxy-server "$@"\n`;
   await writeFile(executablePath, script, { mode: 0o755 });
-  return chromium.launch({ executablePath, args: ["--disable-gpu"], env: { ...process.env, HOME: folder } });
+  return chromium.launch({
+    executablePath,
+    args: ["--disable-gpu", ...args],
+    env: { ...process.env, HOME: folder },
+  });
 }
 
 export interface Visitor {

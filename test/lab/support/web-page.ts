@@ -11,7 +11,7 @@ const axePath = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const seriousViolations = `axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations
   .filter(({ impact }) => impact === "serious" || impact === "critical")
   .map(({ id, nodes }) => id + ": " + nodes[0].html))`;
-const administrator = { Name: "admin", Password: "a long test password" };
+export const administrator = { Name: "admin", Password: "a long test password" };
 const waitMs = 120_000;
 const jobMs = 180_000;
 

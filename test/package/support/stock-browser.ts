@@ -18,8 +18,8 @@ export async function downloadBrowser(): Promise<void> {
 export const browserDirectory = (network: StockNetwork): string => join(network.directory, "browser");
 
 /** The bridge of the network must have an address. */
-export function browserIn(network: StockNetwork): Promise<Browser> {
+export function browserIn(network: StockNetwork, args: string[] = []): Promise<Browser> {
   mkdirSync(browserDirectory(network));
   const prefix = `sh ${inTree.join(" ")} nsenter --net=/run/netns/${network.namespace}`;
-  return browserThrough(prefix, browserDirectory(network));
+  return browserThrough(prefix, browserDirectory(network), args);
 }

@@ -1,8 +1,9 @@
-// A PC with Secure Boot, operated through its serial console. It reaches no network, and only its SSH port is forwarded.
+// A PC with Secure Boot, operated through its serial console. It is on a test's own network, or only its SSH port is forwarded.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, copyFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { connect } from "node:net";
+import { basename, join, resolve } from "node:path";
 import { waitUntil } from "#process/wait-until.ts";
 import { capture, run } from "#scripts/lab/run.ts";
 import { treesDirectory } from "#scripts/lab/trees.ts";
@@ -25,13 +26,17 @@ export function tool(program: string, args: string[], input = "") {
 export interface Disk {
   readonly file: string;
   readonly bus: "usb" | "nvme" | "ahci";
+  readonly isLocked?: boolean;
 }
 
-function deviceArguments({ file, bus }: Disk, index: number): string[] {
+function deviceArguments({ file, bus, isLocked = false }: Disk, index: number): string[] {
   const device = { usb: "usb-storage", nvme: "nvme", ahci: `ide-hd,bus=ahci${index}.0` }[bus];
   return [
     ...(bus === "ahci" ? ["-device", `ahci,id=ahci${index}`] : []),
-    ...["-drive", `file=${file},format=raw,if=none,id=disk${index},cache=unsafe,detect-zeroes=on`],
+    ...[
+      "-drive",
+      `file=${file},format=raw,if=none,id=disk${index},cache=unsafe,detect-zeroes=on,readonly=${isLocked ? "on" : "off"}`,
+    ],
     ...["-device", `${device},drive=disk${index},serial=${basename(file, ".img")},bootindex=${index}`],
   ];
 }
@@ -55,17 +60,28 @@ export class UefiMachine implements AsyncDisposable {
     }
   }
 
-  /** Starts a machine with new firmware settings. It tries to boot the disks in their order. */
-  static async start(directory: string, disks: Disk[], { runsCeph = false } = {}) {
+  /**
+   * Starts a machine with new firmware settings. It tries to boot the disks in their order.
+   * @param options.lan a network namespace with the bridge `br0`
+   */
+  static async start(directory: string, disks: Disk[], { runsCeph = false, lan = "" } = {}) {
     const [variables, port] = [join(directory, "variables.fd"), await freePort()];
     copyFileSync(join(usr, "share/OVMF/OVMF_VARS_4M.ms.fd"), variables);
-    const [program, ...args] = [
+    if (lan) {
+      const plug = "ip link show pc || { ip tuntap add pc mode tap && ip link set pc up master br0; }";
+      await run("ip", ["netns", "exec", lan, "sh", "-c", plug]);
+    }
+    const cable = lan
+      ? "tap,ifname=pc,script=no,downscript=no"
+      : `user,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:22`;
+    const [program = "", ...args] = [
+      ...(lan ? ["nsenter", `--net=/run/netns/${lan}`] : []),
       ...unpackedQemu(),
       ...(runsCeph ? instructionClockArguments() : acceleratorArguments("tcg")),
       ...["-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-m", "3072"],
       ...["-drive", `if=pflash,format=raw,readonly=on,file=${usr}/share/OVMF/OVMF_CODE_4M.ms.fd`],
       ...["-drive", `if=pflash,format=raw,file=${variables}`],
-      ...["-netdev", `user,id=lan,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:22`],
+      ...["-netdev", `${cable},id=lan`],
       ...["-device", "e1000e,netdev=lan,romfile=", "-device", "qemu-xhci"],
       ...["-display", "none", "-serial", "stdio", "-monitor", `unix:${directory}/monitor,server=on,wait=off`],
       ...disks.flatMap(deviceArguments),
@@ -121,6 +137,14 @@ export class UefiMachine implements AsyncDisposable {
     const { exitCode, stdout, stderr } = await attempt(command);
     if (exitCode !== 0) throw new Error(`${command} exited with ${exitCode}:\n${stdout}${stderr}`);
     return stdout.trim();
+  }
+
+  /** Keeps a picture of the screen, if MICROCEPH_SCREENSHOTS names a directory. */
+  async picture(name: string): Promise<void> {
+    const directory = process.env.MICROCEPH_SCREENSHOTS;
+    if (directory === undefined) return;
+    const monitor = connect(join(this.#directory, "monitor")).resume();
+    await once(monitor.end(`screendump ${resolve(directory, name)}.png -f png\n`), "close");
   }
 
   async powersOff(): Promise<void> {
