@@ -81,6 +81,23 @@ describe("a blank machine with one NVMe disk", { timeout }, () => {
   });
 });
 
+it("offers a disk that was erased as advised, and writes nothing if the stick is locked", {
+  timeout,
+}, async () => {
+  const machine = await prepare(image, join(work, "locked"));
+  const osd = await machine.disk("osd", "nvme", 31, [[0, bluestoreLabel(randomUUID())]]);
+  await using pc = await machine.start({ ...machine.stick, isLocked: true }, osd);
+  const advice = /press Alt\+F2 and run: (.+)/.exec(await pc.sees("No disk can take the system"))?.[1];
+  await pc.typeInShell(`${advice}; echo erased >/dev/ttyS0`);
+  await pc.answers("erased", "");
+  await pc.sees("It is blank");
+  const times = writeTimes([osd]);
+  await pc.sees("The installation has stopped");
+  await pc.sees("unlock the stick");
+  expect(writeTimes([osd])).toEqual(times);
+  rmSync(osd.file);
+});
+
 describe("a machine with Windows on an AHCI disk, and with decoys", { timeout }, () => {
   let machine: Awaited<ReturnType<typeof prepare>>;
   let windows: Disk;
@@ -145,12 +162,15 @@ describe("a machine with Windows on an AHCI disk, and with decoys", { timeout },
       expect(await pc.answers("type: erase cluster state", "erase")).toContain(loss);
     }
     await choose("windows");
+    // With one write in a second, the power is cut after the first write, while the rest of the old table is intact.
+    await pc.monitor("block_set_io_throttle disk1 0 0 0 0 0 1");
     await pc.answers("type: erase", " Erase ");
-    await pc.sees("Step 2 of 4");
+    const firstSector = () => run("head", ["-c", "40", windows.file]);
+    await expect.poll(firstSector, { timeout: 600_000, interval: 20 }).toContain("unfinished installation");
     expect(writeTimes(decoys)).toEqual(times);
   });
 
-  it.each(["Step 3 of 4", "Step 4 of 4", "is installed"])(
+  it.each(["Step 2 of 4", "Step 3 of 4", "Step 4 of 4", "is installed"])(
     "resumes unattended after a power cut, until: %s",
     async (step) => {
       await using pc = await start();

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { appendFileSync, copyFileSync } from "node:fs";
 import { connect } from "node:net";
 import { basename, join, resolve } from "node:path";
+import { createInterface } from "node:readline";
 import { waitUntil } from "#process/wait-until.ts";
 import { capture, run } from "#scripts/lab/run.ts";
 import { treesDirectory } from "#scripts/lab/trees.ts";
@@ -143,8 +144,29 @@ export class UefiMachine implements AsyncDisposable {
   async picture(name: string): Promise<void> {
     const directory = process.env.MICROCEPH_SCREENSHOTS;
     if (directory === undefined) return;
-    const monitor = connect(join(this.#directory, "monitor")).resume();
-    await once(monitor.end(`screendump ${resolve(directory, name)}.png -f png\n`), "close");
+    await this.monitor(`screendump ${resolve(directory, name)}.png -f png`);
+  }
+
+  /** Presses Alt+F2, and types a line on the keyboard. */
+  async typeInShell(line: string): Promise<void> {
+    const keys: Record<string, string> = {
+      " ": "spc",
+      "-": "minus",
+      "/": "slash",
+      ";": "semicolon",
+      ">": "shift-dot",
+      S: "shift-s",
+    };
+    const typed = ["alt-f2", ...[...line].map((character) => keys[character] ?? character), "ret"];
+    await this.monitor(...typed.map((key) => `sendkey ${key}`));
+  }
+
+  /** Runs commands of QEMU's monitor. */
+  async monitor(...commands: string[]): Promise<void> {
+    const monitor = connect(join(this.#directory, "monitor"));
+    monitor.write(`${commands.join("\n")}\ninfo status\n`);
+    for await (const line of createInterface(monitor)) if (line.includes("VM status")) break;
+    monitor.destroy();
   }
 
   async powersOff(): Promise<void> {
