@@ -62,7 +62,7 @@ export class Rounds {
     if (fault.cutAfter !== null) {
       const renewed = await cluster.lab.waitFor(
         `${witness} to report that the cluster survives any one host`,
-        () => this.#promiseOf(witness),
+        (note) => this.#promiseOf(witness, note),
         { ...minutes(4), everyMs: 500 },
       );
       await (await this.#testPromise(renewed, fault.cutAfter, `after ${fault.name}${where}`))();
@@ -84,8 +84,9 @@ export class Rounds {
   }
 
   /** False unless the node promises that the cluster survives any one host. */
-  async #promiseOf(node: string): Promise<Survival | false> {
+  async #promiseOf(node: string, note?: (seen: unknown) => void): Promise<Survival | false> {
     const { headroom } = await this.#deps.cluster.lab.cephStatus(node);
+    note?.(headroom?.survives);
     return headroom !== undefined && (headroom.survives.hosts ?? 0) > 0 && headroom.survives;
   }
 

@@ -32,7 +32,7 @@ import { slowLinks } from "./facts/slow-links.ts";
 import { reportFormatInUse } from "./formats/format-switch.ts";
 import { logOutdatedMembers } from "./formats/outdated-members.ts";
 import type { MemberContext } from "./member-context.ts";
-import { dropMonitor } from "./monitors/own-monitor.ts";
+import { dropMonitor, rejoinMonitor } from "./monitors/own-monitor.ts";
 import { LinkReconciler } from "./network/link-reconciler.ts";
 import { type Reconciler, type ReconcilerFactory, reconcilerTask } from "./reconciler.ts";
 import { healLostStore } from "./recovery/lost-store.ts";
@@ -119,6 +119,7 @@ export class MemberReconcilers {
       repairFiles,
       healLostStore,
       dropMonitor,
+      rejoinMonitor,
       documentReconcilers,
       reportFormatInUse,
       logOutdatedMembers,

@@ -1,8 +1,11 @@
+import { unitName } from "#ceph/daemons/deps.ts";
+import { monState } from "#ceph/daemons/mon/mon.ts";
 import { kinds, monitorBody, monitorOutBody, renumberBody } from "#control/decisions.ts";
 import { wholeMaps } from "#control/monitors/renumber.ts";
 import { ofKinds } from "#ids/derived.ts";
 import type { Handle } from "#ids/ids.ts";
 import type { DecisionNumber, Entry } from "#state/journal/types.ts";
+import { daemonDepsOf } from "../../runtime-of.ts";
 import type { ReconcilerFactory } from "../reconciler.ts";
 
 const monitorNamed = monitorBody.pick({ handle: true });
@@ -49,3 +52,37 @@ export const dropMonitor: ReconcilerFactory = (member) => [
     },
   },
 ];
+
+const stuckMs = 40_000;
+/** A restart does not help a monitor that a firewall cuts off. */
+const restartIntervalMs = 900_000;
+
+/**
+ * The reconciler that restarts this node's monitor if it keeps probing although the others have a quorum. A monitor that
+ * was killed on a hung disk can do so indefinitely. It has no vote and no work to lose, so the restart needs no permit.
+ */
+export const rejoinMonitor: ReconcilerFactory = (member) => {
+  const { handle, deps } = member;
+  let probingSince: number | null = null;
+  let restartedAt = Number.NEGATIVE_INFINITY;
+  return [
+    {
+      triggers: [],
+      failureMessage: "could not restart the monitor, which does not rejoin the quorum",
+      run: async () => {
+        const daemons = daemonDepsOf(member);
+        const isMissing = member.monitors.counts?.missing.includes(handle) === true;
+        const isProbing = isMissing && (await monState(daemons, handle))?.state === "probing";
+        const now = deps.steadyNow();
+        probingSince = isProbing ? (probingSince ?? now) : null;
+        if (now - (probingSince ?? now) < stuckMs || now - restartedAt < restartIntervalMs) return;
+        // An open decision may be creating, moving or removing this monitor.
+        if (ofKinds(member.journal.openEntries(), kinds.monitor, kinds.monitorOut, ...wholeMaps).length > 0)
+          return;
+        restartedAt = now;
+        deps.log.warn("restarting the monitor, which does not rejoin the quorum");
+        await daemons.runner.restart(unitName("mon", handle));
+      },
+    },
+  ];
+};
