@@ -26,7 +26,7 @@ async function backUp(owner: Owner): Promise<HeldBackup | null> {
   await demand(owner, "addBackupTarget", { name, url, passphrase }, []);
   await demand(owner, "setBackupPlan", { name, ...plan }, []);
   const { id } = await demand<BackupResult>(owner, "runBackup", { name }, []);
-  await demand(owner, "removeBackupTarget", { name }, []);
+  await demand(owner, "removeBackupTarget", { name, passphrase }, []);
   const images = [...holdings.images].map(([spec, { pool, checksum }]) => ({ spec, pool, checksum }));
   holdings.backup = { host, url, id, images };
   return holdings.backup;

@@ -67,7 +67,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
       everyMs: 2000,
     });
     expect(await host.sh("microceph memory")).toMatch(/n1 +2 x backup/);
-    await host.sh(`microceph backup target remove old; rm -r ${repository}.old`);
+    await host.sh(`microceph backup target remove old --passphrase-file /mnt/paper; rm -r ${repository}.old`);
   });
 
   it("reports a full disk, keeps the earlier backups, and recovers once there is space", async () => {

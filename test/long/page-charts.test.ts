@@ -285,7 +285,9 @@ labSuite("the charts and tasks of the web page", () => {
     expect(await web.page.innerText("main")).not.toContain("UTC");
     await web.go("Backups");
     await web.choose("usb", "Remove");
-    await web.confirm("remove usb");
+    // The case above has used up the page's attempts to enter a passphrase.
+    await web.dialog.getByLabel("I cannot enter it").check();
+    await web.confirm("lose the backups");
     expect(await targets()).toEqual([]);
   });
 

@@ -306,8 +306,12 @@ export const pageCalls = {
     confirm: ({ wipe, disk_id }) => (wipe ? `erase ${disk_id}` : null),
   }),
   createBackupKey: change([]),
-  removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
-  removeBackupDisk: change(["name", "disk"], { confirm: ({ disk }) => `remove ${disk}` }),
+  removeBackupTarget: change(["name", "passphrase", "confirmed"], {
+    confirm: ({ name, confirmed }) => (confirmed ? "lose the backups" : `remove ${name}`),
+  }),
+  removeBackupDisk: change(["name", "disk", "passphrase", "confirmed"], {
+    confirm: ({ disk, confirmed }) => (confirmed ? "lose the backups" : `remove ${disk}`),
+  }),
   setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout", "confirmed"], {
     confirm: ({ keep, confirmed }) => (keep === undefined && !confirmed ? null : "keep only these"),
   }),

@@ -1,9 +1,9 @@
 import { type CliCommand, command } from "#cli/command.ts";
 import { parseDuration } from "#cli/duration.ts";
 import { confirmOption } from "#cli/option-values.ts";
-import { readSecret } from "#cli/secret-input.ts";
+import { passphraseVariable, readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { outcomeOf } from "#features/outcomes.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import {
@@ -18,7 +18,7 @@ import {
   targetTable,
   verifiedText,
 } from "./backup-text.ts";
-import type { Layout } from "./contract.ts";
+import type { Layout, PassphraseProof } from "./contract.ts";
 import { needsFormatting } from "./disks/disk-consent.ts";
 import { findFiles } from "./finding/find-command.ts";
 import {
@@ -81,17 +81,29 @@ export const commands: CliCommand[] = [
 
   command(
     "backup target remove",
-    "Stop using a backup target, and delete its stored passphrase; the backups are kept",
+    "Stop using a backup target, after checking that you have its passphrase; the backups are kept",
   )
     .argument("<name>", "backup target to remove")
     .option("--disk <id>", "remove only this lost or retired disk, whose ID `backup target show` lists")
-    .run(({ client, print }, name, { disk }) =>
-      print(
-        disk === undefined ? client.removeBackupTarget({ name }) : client.removeBackupDisk({ name, disk }),
+    .option("--passphrase-file <file>", "file with the passphrase (default: $MICROCEPH_PASSPHRASE, or ask)")
+    .option(confirmOption, "give the backups up if you do not have their passphrase")
+    .run(async (session, name, { disk, yesIReallyMeanIt: confirmed, ...options }) => {
+      const { client, io } = session;
+      const remove = (proof: PassphraseProof): Promise<{ name: string }> =>
+        disk === undefined
+          ? client.removeBackupTarget({ name, ...proof })
+          : client.removeBackupDisk({ name, disk, ...proof });
+      const removed = remove({ confirmed }).catch((error: unknown) => {
+        const canRead = io.isInteractive || (options.passphraseFile ?? io.env[passphraseVariable]);
+        if (!canRead || !isMicrocephError(error, "DATA_LOSS_UNCONFIRMED")) throw error;
+        return withCredentials(session, "", options, false, ({ passphrase }) => remove({ passphrase }));
+      });
+      await session.print(
+        removed,
         () =>
-          `Removed ${disk === undefined ? "" : `the disk ${disk} from `}the backup target ${name}. Its backups are kept. To restore from them, you need the passphrase. A disk that has missed a change of the passphrase still needs the old one.\n`,
-      ),
-    ),
+          `Removed ${disk === undefined ? "" : `the disk ${disk} from `}the backup target ${name}. Its backups are kept. To restore from them, you need their present passphrase.\n`,
+      );
+    }),
 
   withKeyOptions(
     command(

@@ -385,6 +385,14 @@ const origin = z
   .describe("set by a member that forwards the request, so that the request is never forwarded twice");
 export type Origin = z.output<typeof origin>;
 
+const passphraseProof = z.strictObject({
+  passphrase: credentials.shape.passphrase
+    .optional()
+    .describe("your own copy of the passphrase; required if the cluster's last copy would be deleted"),
+  confirmed: z.boolean().optional().describe("give the backups up if you do not have their passphrase"),
+});
+export type PassphraseProof = Shape<typeof passphraseProof>;
+
 export const dataBackupEndpoints = {
   backupTargets: {
     summary: "The backup targets, with their plans and last results",
@@ -421,6 +429,7 @@ export const dataBackupEndpoints = {
   removeBackupTarget: {
     summary: "Stop using a backup target and delete its credentials; the backups are kept",
     params: targetParams,
+    body: passphraseProof,
     reply: z.object({ name: z.string() }),
   },
   removeBackupDisk: {
@@ -428,6 +437,7 @@ export const dataBackupEndpoints = {
     params: targetParams.extend({
       disk: z.string().regex(/^[0-9a-f]{12}$/, "must be an ID that `microceph backup target show` lists"),
     }),
+    body: passphraseProof,
     reply: z.object({ name: z.string(), disk: z.string() }),
   },
   setBackupPlan: {

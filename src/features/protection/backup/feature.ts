@@ -32,7 +32,7 @@ import { originEntry } from "./sources/identity.ts";
 import { applyPendingRules, setPlan } from "./targets/change-plan.ts";
 import { credentialsJob } from "./targets/credentials-job.ts";
 import { backupDependents } from "./targets/dependents.ts";
-import { testPassphrase } from "./targets/passphrase.ts";
+import { requireOwnCopy, testPassphrase } from "./targets/passphrase.ts";
 import { passphraseJob } from "./targets/passphrase-job.ts";
 import { probeTargets } from "./targets/probe.ts";
 import { moveExclusions, refuseExcludedName } from "./targets/renamed-shares.ts";
@@ -118,11 +118,15 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
       path === undefined ? listBackupDisks(call) : [(await examineDisk(path, call)).row],
     addBackupDisk: startDiskTarget,
     createBackupKey: async (_, call) => ({ public_key: (await clusterSshKey(call)).public }),
-    removeBackupTarget: async ({ name }, call) => {
+    removeBackupTarget: async ({ name, ...proof }, call) => {
+      await requireOwnCopy(call, { name, ...proof });
       await removeTarget(name, call);
       return { name };
     },
-    removeBackupDisk: removeDisk,
+    removeBackupDisk: async (request, call) => {
+      await requireOwnCopy(call, request);
+      return removeDisk(request, call);
+    },
     setBackupPlan: setPlan,
     setBackupPassphrase: startPassphraseChange,
     setBackupCredentials: startCredentialsChange,

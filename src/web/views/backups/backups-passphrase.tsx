@@ -1,8 +1,11 @@
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
 import { change } from "../../change.ts";
 import { Dialog } from "../../kit/dialog.tsx";
-import { Field, type Fields } from "../../kit/form.tsx";
-import { type Ending, FormDialog } from "../../kit/form-dialog.tsx";
+import { Check, Field, type Fields } from "../../kit/form.tsx";
+import { ConfirmDialog, type Ending, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice } from "../../kit/layout.tsx";
 
 /** Tests the owner's own copy of the passphrase of the backup target `name`. */
@@ -38,5 +41,56 @@ export function TestPassphrase({ name }: { readonly name: string }): VNode {
         hint="Type it from your paper, and not from memory."
       />
     </FormDialog>
+  );
+}
+
+interface RemovalProps {
+  readonly target: BackupTarget;
+  /** The ID of the only disk to remove. */
+  readonly disk?: string;
+}
+
+/** Asks for the passphrase, unless the cluster keeps it for another disk. */
+export function RemoveTarget({ target: { name, disks = [] }, disk }: RemovalProps): VNode {
+  const [confirmed, setConfirmed] = useState(false);
+  const forgets = disk === undefined || disks.some(({ passphrase }) => passphrase !== "shared");
+  const remove = (typed: string, _: unknown, fields: Fields): Promise<Ending> => {
+    const proof = confirmed ? { confirmed } : forgets ? { passphrase: fields.raw("passphrase") } : {};
+    return disk === undefined
+      ? change("removeBackupTarget", { name, ...proof }, { typed })
+      : change("removeBackupDisk", { name, disk, ...proof }, { typed });
+  };
+  return (
+    <ConfirmDialog
+      title={disk === undefined ? `Remove ${name}` : `Remove the disk ${disk} from ${name}`}
+      submit={disk === undefined ? "Remove target" : "Remove disk"}
+      phrase={
+        disk === undefined
+          ? confirmationOf("removeBackupTarget", { name, confirmed })
+          : confirmationOf("removeBackupDisk", { disk, confirmed })
+      }
+      onConfirm={remove}
+    >
+      <p>
+        The cluster stops backing up to {disk === undefined ? name : "this disk"}. The backups that are stored
+        there are kept.
+      </p>
+      {forgets && !confirmed && (
+        <Field
+          label="Passphrase"
+          name="passphrase"
+          type="password"
+          hint="The cluster forgets the passphrase, so it first checks your own copy."
+        />
+      )}
+      {forgets && (
+        <Check
+          name="confirmed"
+          label="I cannot enter it, and accept that nobody can read these backups again"
+          checked={confirmed}
+          onChange={setConfirmed}
+        />
+      )}
+    </ConfirmDialog>
   );
 }

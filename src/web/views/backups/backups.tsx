@@ -1,7 +1,6 @@
 import { Archive, ArchiveRestore, CalendarClock, KeyRound, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
 import type { Outcome } from "#api/contract/outcome.ts";
-import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import type { BackupTarget, TargetDisk } from "#features/protection/backup/contract.ts";
 import { keepText } from "#features/storage/snapshots/keep-text.ts";
 import { withFullStop } from "#health/text.ts";
@@ -11,14 +10,13 @@ import { useCanChange, useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../../kit/button.tsx";
 import { ProgressBar, Shown } from "../../kit/feedback.tsx";
-import { ConfirmDialog } from "../../kit/form-dialog.tsx";
 import { Badge, Card, Details, Empty, type Fact, Facts, Notice, Prose, View } from "../../kit/layout.tsx";
 import { backupPlace, isOnBackupDisk } from "../../model/backup-place.ts";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { ChangeCredentials, PublicKey } from "./backups-credentials.tsx";
 import { AddTarget, ChangePlan, ChangeRetention, planText } from "./backups-forms.tsx";
-import { TestPassphrase } from "./backups-passphrase.tsx";
+import { RemoveTarget, TestPassphrase } from "./backups-passphrase.tsx";
 import { TargetProblems } from "./backups-problems.tsx";
 import { RestoreBackup } from "./backups-restore.tsx";
 
@@ -191,11 +189,11 @@ function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
         </DialogButton>
         {target.disks?.map(({ id }) => (
           <DialogButton key={id} label={`Remove the disk ${id}`} icon={Trash2} tone="danger">
-            <RemoveDisk name={name} disk={id} />
+            <RemoveTarget target={target} disk={id} />
           </DialogButton>
         ))}
         <DialogButton label="Remove" icon={Trash2} tone="danger">
-          <RemoveTarget name={name} />
+          <RemoveTarget target={target} />
         </DialogButton>
       </Menu>
     </>
@@ -218,34 +216,5 @@ function Running({ operation, node, job: id, since }: NonNullable<BackupTarget["
         `Its progress is unknown: ${refusal.message}.`
       )}
     </Notice>
-  );
-}
-
-function RemoveDisk({ name, disk }: { readonly name: string; readonly disk: string }): VNode {
-  return (
-    <ConfirmDialog
-      title={`Remove the disk ${disk} from ${name}`}
-      submit="Remove disk"
-      phrase={confirmationOf("removeBackupDisk", { disk })}
-      onConfirm={(typed) => change("removeBackupDisk", { name, disk }, { typed })}
-    >
-      <p>The cluster stops using this disk, and forgets its passphrase. The backups on the disk are kept.</p>
-    </ConfirmDialog>
-  );
-}
-
-function RemoveTarget({ name }: { readonly name: string }): VNode {
-  return (
-    <ConfirmDialog
-      title={`Remove ${name}`}
-      submit="Remove target"
-      phrase={confirmationOf("removeBackupTarget", { name })}
-      onConfirm={(typed) => change("removeBackupTarget", { name }, { typed })}
-    >
-      <p>The cluster stops backing up to {name}. The backups that are stored there are kept.</p>
-      <Notice tone="warning">
-        The cluster forgets the passphrase. Unless you have it yourself, nobody can read these backups again.
-      </Notice>
-    </ConfirmDialog>
   );
 }

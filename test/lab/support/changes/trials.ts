@@ -338,7 +338,8 @@ function backups({ round, host, address }: Scene): Trial[] {
     },
     {
       call: "removeBackupTarget",
-      input: { name },
+      // The page limits the number of passphrases.
+      input: { name, confirmed: true },
       effect: { view: "backupTargets", lacks: { name } },
       twice: once,
       gone: nobody,

@@ -1,12 +1,12 @@
 import { hash } from "node:crypto";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { shortestPassphrase } from "#features/protection/state-backup/sealed-file.ts";
-import { inTerminal, mayRun, recommend, say } from "#health/text.ts";
+import { inTerminal, mayRun, recommend, say, worded } from "#health/text.ts";
 import { isMisread, misreadRule, typedAndNormalised } from "#ids/misread-text.ts";
 import { secretFormatOf } from "#ids/secret-formats.ts";
 import type { Call } from "#node/call.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, storeSecrets, useRepository } from "../access.ts";
-import type { PassphraseResult } from "../contract.ts";
+import type { PassphraseProof, PassphraseResult } from "../contract.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
 import { composed, keyForms, tryForms } from "./passphrase-forms.ts";
 import { changeState, type Disk, disksOf, type Target, targetNamed } from "./stored-targets.ts";
@@ -146,18 +146,63 @@ export async function publishPassphrases(
   }
 }
 
+/** The time that a comparison of digests takes reveals nothing about the passphrase. */
+function isTyped(stored: string, typed: string): boolean {
+  return keyForms(typed.trim()).some((one) => hash("sha256", one) === hash("sha256", stored));
+}
+
+/**
+ * Lets the removal of a target, or of its disk `disk`, delete the cluster's last copy of a passphrase only if the owner
+ * has a copy too. A target's state does not show all backups in its repository, so every repository counts.
+ * Throws DATA_LOSS_UNCONFIRMED, BACKUP_PASSPHRASE_WRONG.
+ */
+export async function requireOwnCopy(
+  work: DiskWork,
+  request: PassphraseProof & { readonly name: string; readonly disk?: string },
+): Promise<void> {
+  const { name, disk, passphrase: typed, confirmed } = request;
+  if (confirmed) return;
+  const stored = [...(await secretsOfDisks(work, disksOf(targetNamed(work.cluster, name))))];
+  const kept = stored.flatMap(([id, { passphrase }]) => ((disk ?? id) === id ? [] : passphrase));
+  const lost = stored.filter(([, { passphrase }]) => !kept.includes(passphrase));
+  const unproven = lost.filter(([, { passphrase }]) => typed === undefined || !isTyped(passphrase, typed));
+  const [other] = unproven.map(([id]) => id);
+  if (other === undefined) return;
+  if (unproven.length < lost.length) {
+    throw new MicrocephError(
+      "BACKUP_PASSPHRASE_WRONG",
+      `the disk ${other} of ${name} has another passphrase`,
+      {
+        hint: say`nothing was changed. First remove that disk with its own passphrase: ${mayRun("removeBackupDisk", { name, disk: other })}`,
+      },
+    );
+  }
+  const subject = `${disk === undefined ? "" : `the disk ${disk} of `}the backup target ${name}`;
+  const ifLost = say`If you have lost the passphrase, first set a new one while the backups are connected to the {member|node} that runs them: ${mayRun("setBackupPassphrase", { name })}. To give the backups up instead, ${worded(say`add --yes-i-really-mean-it`, say`tick the box in this dialog`)}`;
+  if (typed !== undefined) {
+    throw new MicrocephError("BACKUP_PASSPHRASE_WRONG", `this is not the passphrase of ${subject}`, {
+      hint: say`nothing was changed. ${ifLost}`,
+    });
+  }
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `the removal deletes the cluster's copy of the passphrase of ${subject}, without which nobody can read those backups`,
+    {
+      hint: say`enter your own copy of the passphrase${inTerminal(say`, or use --passphrase-file FILE`)}. ${ifLost}`,
+    },
+  );
+}
+
 /**
  * Compares a passphrase with the stored ones, so it also answers for a disk that is in another building. Returns the IDs
  * of the disks that need another passphrase. Throws BACKUP_PASSPHRASE_WRONG if all of them do.
  */
 export async function testPassphrase(work: DiskWork, name: string, typed: string): Promise<string[]> {
-  // The time that a comparison of digests takes reveals nothing about the passphrase.
-  const digests = keyForms(typed.trim()).map((one) => hash("sha256", one));
   const disks = disksOf(targetNamed(work.cluster, name));
   const others: string[] = [];
   for (const { id } of disks) {
     const { passphrase } = await readSecrets(work, id);
-    if (!digests.includes(hash("sha256", passphrase))) others.push(id);
+    if (!isTyped(passphrase, typed)) others.push(id);
   }
   if (others.length < disks.length) return others;
   throw new MicrocephError(
