@@ -142,14 +142,16 @@ rootSuite("a household that moves in", "mounts", () => {
     });
 
     it("copies only the changes the second time, and overwrites nobody's work", async () => {
-      expect(await microceph(fromSmb())).toContain("nothing to copy");
+      expect(await microceph(fromSmb("--quick"))).toContain("nothing to copy");
       await host.sh(
         `cd ${old}; for file in Report.txt private/diary.txt added both; do echo newer >$file; done`,
       );
       await smb.write("alice", "photos", "smb/private/diary.txt", "edited in the share");
       await smb.write("alice", "photos", "smb/both", "other!");
       await smb.write("alice", "photos", "smb/video.bin", "only changed here");
-      expect(await refusal(fromSmb("--yes"))).toMatch(/lacks 2 items.*Imported 2 files.*IMPORT_INCOMPLETE/s);
+      expect(await refusal(fromSmb("--yes --quick"))).toMatch(
+        /lacks 2 items.*Imported 2 files.*IMPORT_INCOMPLETE/s,
+      );
       const texts = [];
       for (const file of ["Report.txt", "added", "private/diary.txt", "both", "video.bin"])
         texts.push(await smb.read("alice", "photos", `smb/${file}`));
@@ -157,7 +159,7 @@ rootSuite("a household that moves in", "mounts", () => {
       const replaced = /Replaced by import [-\d]+ [.\d]+/.exec(await smb.run("alice", "photos", "ls"))?.[0];
       expect(await smb.read("alice", "photos", `${replaced}/smb/Report.txt`)).toBe("Report.txt");
       await host.sh(`cd ${old}; touch -r added /mnt/time; echo other >added; touch -r /mnt/time added`);
-      await refusal(fromSmb("--yes --checksum"));
+      await refusal(fromSmb("--yes"));
       expect(await smb.read("alice", "photos", "smb/added")).toBe("other\n");
       await host.sh(`cd ${old}; rm added both; ${oldFilesScript(allNames)}; ln -s /etc link; mkfifo pipe`);
     });

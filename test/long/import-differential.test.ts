@@ -19,7 +19,7 @@ import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
 import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 import { catalog, repository } from "#test/support/files-in-use.ts";
 
-const lastPass = "--checksum --move-deleted";
+const lastPass = "--move-deleted";
 const allArrived = /\nEvery file of the source is in the share, verified by checksum\.\n$/;
 const tags = "com.apple.metadata\uf022_kMDItemUserTags";
 

@@ -77,8 +77,8 @@ rootSuite("the owner's guide", "mounts", () => {
       "microceph share import photos ssh://alice@old-nas/mnt/tank/photos": otherSource,
       "microceph share import photos /dev/sdb --path Pictures --to 2019": otherSource,
       "microceph share import photos /mnt/old-disk": { as: fromDirectory },
-      "microceph share import photos smb://alice@old-nas/photos --checksum --move-deleted": {
-        as: `${fromDirectory} --checksum --move-deleted`,
+      "microceph share import photos smb://alice@old-nas/photos --move-deleted": {
+        as: `${fromDirectory} --move-deleted`,
       },
     });
     expect(await smb.read("alice", "photos", "holiday/beach.jpg")).toBe("sand");

@@ -35,9 +35,10 @@ export const commands: CliCommand[] = [
     )
     .option("--ssh-key-file <file>", "private key, without a passphrase, to use instead of a password")
     .option(
-      "--checksum",
-      "in a repeated import, compare the contents of every file at the source and in the share, instead of its size and time",
+      "--quick",
+      "in a repeated import, compare only sizes and times, which misses the changes that preserve both",
     )
+    .option("--checksum", "compare the contents even when continuing an interrupted import")
     .option(
       "--move-deleted",
       "move the imported files that the source has deleted to a separate folder, unless they were changed in the share",
@@ -48,6 +49,8 @@ export const commands: CliCommand[] = [
       const { client, finish, format, io, printDetails, tell } = session;
       if (source === undefined && (options.path ?? options.to) !== undefined)
         throw new MicrocephError("USAGE", "--path and --to need a source");
+      if (options.quick && options.checksum)
+        throw new MicrocephError("USAGE", "--quick and --checksum contradict each other");
       const named =
         source === undefined
           ? await client.failedImport({ name })
@@ -55,7 +58,7 @@ export const commands: CliCommand[] = [
       let request: DraftOf<typeof importEndpoints.importShare> = {
         name,
         ...named,
-        ...(options.checksum === true && { checksum: true }),
+        ...((options.checksum || options.quick) && { checksum: !options.quick }),
         ...(options.moveDeleted === true && { move_deleted: true }),
         ...(await readCredentials(session, named.from, options)),
       };

@@ -21,9 +21,12 @@ const importRequest = z.strictObject({
   user: z.string().min(1).max(256).optional().describe("the user on the server, unless `from` names one"),
   password: z.string().max(1024).optional(),
   ssh_key: z.string().max(16_384).optional().describe("a private key without a passphrase"),
-  checksum: flag(
-    "also read and compare both copies of the files whose size and time have not changed since an earlier import",
-  ),
+  checksum: z
+    .boolean()
+    .optional()
+    .describe(
+      "also read and compare both copies of the files whose size and time have not changed since an earlier import (default: true, unless this continues an interrupted import that did not compare)",
+    ),
   move_deleted: z
     .boolean()
     .optional()

@@ -10,7 +10,7 @@ import { mention, run, say, withCommand, worded } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { importEndpoints } from "./contract.ts";
-import { importOrder } from "./job.ts";
+import { importOrder, stillCompares } from "./job.ts";
 import { addressOf } from "./sources.ts";
 
 function failedImports(outcomes: readonly MemberOutcome[], share: Share): MemberOutcome[] {
@@ -27,6 +27,22 @@ export function failedImportConditions(cluster: KnowsMembers): Condition[] {
   );
 }
 
+/**
+ * Whether an import compares contents if its request does not say so. Only the continuation of an interrupted import
+ * does not. An import that has left files out was not interrupted, so the next import may be the last pass.
+ */
+export function comparesByDefault(topicKey: string | undefined, { cluster, daemon }: Call): boolean {
+  const last = jobOutcomes(cluster).find(({ topic }) => topic.key === topicKey);
+  const job = last && daemon.jobs.get(last.id);
+  const order = importOrder.safeParse(job?.request).data;
+  if (job === undefined || order === undefined) return true;
+  // Only an equal order joins the running job.
+  if (job.state === "running") return order.checksum;
+  return (
+    job.state === "success" || job.error?.code === "IMPORT_INCOMPLETE" || stillCompares(order, job.memory)
+  );
+}
+
 /** An import with an incident comes before one whose failure somebody has seen. Throws NOT_FOUND. */
 export async function lastFailedImport(
   share: Share,
@@ -34,7 +50,8 @@ export async function lastFailedImport(
 ): Promise<ReplyOf<typeof importEndpoints.failedImport>> {
   const own = failedImports(jobOutcomes(cluster), share).filter(({ member }) => member.id === cluster.self);
   const last = own.findLast(({ failure }) => failure !== undefined) ?? own.at(-1);
-  const order = importOrder.safeParse(last && daemon.jobs.get(last.id)?.request).data;
+  const job = last && daemon.jobs.get(last.id);
+  const order = importOrder.safeParse(job?.request).data;
   if (order === undefined) {
     throw new MicrocephError(
       "NOT_FOUND",
@@ -47,7 +64,8 @@ export async function lastFailedImport(
       },
     );
   }
-  const { source, to, checksum, movesDeleted, keepsFolders, continues } = order;
+  const { source, to, movesDeleted, keepsFolders, continues } = order;
+  const checksum = stillCompares(order, job?.memory);
   const choices = { checksum, move_deleted: movesDeleted, keep_folders: keepsFolders, continues };
   return {
     from: await addressOf(source),

@@ -4,8 +4,8 @@ import { jobOutcomes } from "#features/cluster/jobs/outcomes.ts";
 import { importSubject, isImportInto, refOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { Feature } from "#node/feature.ts";
 import { importEndpoints } from "./contract.ts";
-import { failedImportConditions, lastFailedImport } from "./failed-imports.ts";
-import { importJob, storeCredentials } from "./job.ts";
+import { comparesByDefault, failedImportConditions, lastFailedImport } from "./failed-imports.ts";
+import { importJob, storeCredentials, topicOf } from "./job.ts";
 import { namesIn } from "./location.ts";
 import { resolveSource } from "./sources.ts";
 
@@ -21,19 +21,20 @@ export const feature: Feature<typeof importEndpoints> = {
       const subject = jobOutcomes(call.cluster).find(({ topic }) => isImportInto(share, topic.subject))?.topic
         .subject;
       const source = await resolveSource(request, call.daemon.settings.name);
-      const order = {
+      const draft = {
         ...refOf(share),
         ...(subject !== undefined && subject !== importSubject(share) && { subject }),
         createdAt: share.createdAt,
         source,
         to: namesIn(request.to),
-        checksum: request.checksum,
+        checksum: true,
         ...(request.move_deleted === true && { movesDeleted: true }),
         ...(request.keep_folders === true && { keepsFolders: true }),
         ...(request.continues !== undefined && { continues: request.continues }),
         ...(request.ssh_key !== undefined && { needsKey: true }),
         copies: request.consent,
       };
+      const order = { ...draft, checksum: request.checksum ?? comparesByDefault(topicOf(draft).key, call) };
       const sshKey = request.ssh_key === undefined ? undefined : parseSshKey(request.ssh_key);
       if ("host" in source) await storeCredentials(order, { password: request.password, sshKey }, call);
       return call.join(importJob, order);

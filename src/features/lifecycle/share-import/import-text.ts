@@ -83,7 +83,7 @@ function verdict(
   const method =
     unread === 0
       ? "verified by checksum"
-      : `but this run compared ${counted(unread, "file")} only by size and time (--checksum compares the contents)`;
+      : `but this run compared ${counted(unread, "file")} only by size and time (import the source again to compare the contents)`;
   return applicable([
     [missing, lack],
     [edited, `The share lacks the source's version of ${counted(edited, "file")} that changed in the share.`],

@@ -51,7 +51,7 @@ export const importOrder = z.object({
 });
 type Order = Shape<typeof importOrder>;
 
-function topicOf(order: Order): JobTopic {
+export function topicOf(order: Order): JobTopic {
   const { name, source, to, needsKey = false } = importOrder.parse(order);
   const subject = order.subject ?? importSubject(order);
   const title = `The import from ${sourceTitle(source)} into the share ${name}`;
@@ -76,7 +76,16 @@ export function storeCredentials(
   });
 }
 
-const importMemory = z.object({ hasBegun: z.literal(true) });
+const importMemory = z.object({
+  hasBegun: z.literal(true),
+  /** The import began with nothing to compare, and has itself verified every file that it finds later. */
+  isFirst: z.literal(true).exactOptional(),
+});
+
+/** Whether the continuation of an import with this memory compares the contents of unchanged files. */
+export function stillCompares({ checksum }: Pick<Order, "checksum">, memory: unknown): boolean {
+  return checksum && !importMemory.safeParse(memory).data?.isFirst;
+}
 
 export const importJob = defineJob({
   kind: "share.import",
@@ -129,11 +138,11 @@ async function runImport(
   const {
     source,
     to,
-    checksum,
     movesDeleted = false,
     keepsFolders = false,
     continues = null,
   } = importOrder.parse(order);
+  const checksum = stillCompares(order, work.memory);
   const places = { source, secrets, share, to, checksum, movesDeleted, keepsFolders, continues };
   report(0, `connecting to ${sourceTitle(source)}`);
   const measure = (): Promise<unknown> =>
@@ -155,7 +164,8 @@ async function runImport(
     };
   }
 
-  work.remember({ hasBegun: true });
+  if (work.memory === null)
+    work.remember({ hasBegun: true, ...(checksum && plan.unknown.files === 0 && { isFirst: true }) });
   const total = {
     files: plan.new.files + plan.changed.files,
     bytes: plan.new.bytes + plan.changed.bytes + plan.unknown.bytes,

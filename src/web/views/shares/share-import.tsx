@@ -124,7 +124,6 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
       from: disk?.path ?? (isServer(address) ? address : `\\\\${address}`),
       folder: fields.text("folder"),
       to: fields.text("to"),
-      checksum: fields.checked("checksum"),
       ...(fields.checked("move_deleted") && { move_deleted: true }),
       ...(user !== "" && { user }),
       ...(fields.raw("password") !== "" && { password: fields.raw("password") }),
@@ -177,11 +176,6 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
         name="to"
         optional
         hint="By default, the files arrive at the top of the share."
-      />
-      <Check
-        name="checksum"
-        label="Compare the contents of files that were imported before"
-        hint="Choose this for the last pass. Like --checksum, it reads every file on both sides."
       />
       <Check
         name="move_deleted"

@@ -42,7 +42,14 @@ it("starts nothing without an answer", async () => {
 
 it("asks a script nothing", async () => {
   const { copy } = await run("share import photos /old --yes", ["2", "2"]);
-  expect(copy).toEqual({ name: "photos", from: "/old", folder: "", to: "", checksum: false, consent: true });
+  expect(copy).toEqual({ name: "photos", from: "/old", folder: "", to: "", consent: true });
+});
+
+it.each([
+  ["--quick", false],
+  ["--checksum", true],
+])("passes %s on", async (option, checksum) => {
+  expect((await run(`share import photos /old --yes ${option}`, [])).copy).toMatchObject({ checksum });
 });
 
 it("continues the failed import if no source is named", async () => {
