@@ -93,7 +93,7 @@ labSuite("the advice after ransomware", () => {
     rebuilt = await Lab.up("attacks", { nodes: 1 });
     host = new BackupHost(rebuilt, "n1");
     await host.sh("microceph cluster bootstrap; microceph disk add loop,3G,3");
-    const output = await host.sh(`microceph backup restore --from ${carried}/backup`);
+    const output = await host.sh(`microceph backup restore --from ${carried}/backup --data-only`);
     process.stdout.write(output);
     const [, command = "false"] = /"letters".*To restore the held copy .*?`(.+?)`/.exec(output) ?? [];
     await host.sh(command);

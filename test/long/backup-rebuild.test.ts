@@ -41,7 +41,7 @@ rootSuite("restores in any order", "mounts", () => {
   const s3 = async (key: Key, path: string, options = ""): Promise<string> =>
     host.sh(`${signedCurl(key)} ${options} http://${(await lab.node("n1")).ip}/${path} 2>&1 || true`);
   const restore = (words: string): Promise<string> =>
-    host.sh(`microceph backup restore --from ${carried}/backup ${words}`);
+    host.sh(`microceph backup restore --from ${carried}/backup --data-only ${words}`);
 
   async function csi(client: Connection, verb: string, driver: string, words: string): Promise<string> {
     const { conf } = await configureClient(new LabCluster(lab), "n1", client);
@@ -177,7 +177,9 @@ rootSuite("restores in any order", "mounts", () => {
     await host.inFiles("docs", "test -f restored-*/plan");
     expect.soft(await everything(), steps.join(", ")).toEqual(original);
     expect(await (await smb()).read("bob", "photos", "beach")).toBe("sand");
-    expect(await host.json<RestoreResult>(`backup restore --from ${carried}/backup`)).toMatchObject({
+    expect(
+      await host.json<RestoreResult>(`backup restore --from ${carried}/backup --data-only`),
+    ).toMatchObject({
       restored: [],
       access: [],
     });
@@ -283,6 +285,10 @@ END
 
   it("are only listed without --yes", async () => {
     const before = await repositoryFiles();
+    expect(await host.refusal(`microceph backup restore --from ${repository}`)).toMatch(
+      /CONSENT_NEEDED.*--yes.*--data-only/s,
+    );
+    expect(await names("share list")).toEqual([]);
     const output = await host.sh(`microceph backup restore cluster --from ${repository}`);
     expect(output).toContain(`restore cluster --from ${repository} --backup ${currentBackup} --yes`);
     expect(output).toMatch(/account anna \(administrator\)/);

@@ -124,7 +124,7 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
     lab = await Lab.up("backup", { nodes: 1 });
     host = new BackupHost(lab, "n1");
     await host.sh("microceph cluster bootstrap; microceph disk add loop,1G,3");
-    const restore = `backup restore --from ${carried}/backup`;
+    const restore = `backup restore --from ${carried}/backup --data-only`;
     expect(await host.refusal(`MICROCEPH_PASSPHRASE=mistaken microceph ${restore}`)).toContain(
       "passphrase does not open",
     );
@@ -145,7 +145,9 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
       `${curl} -H 'content-type: text/plain' -X PUT -d newer '${await bucketUrl()}/a'; rbd resize --no-progress --size 41M vms/disk`,
     );
     const changed = await everything();
-    expect((await host.json<RestoreResult>(`backup restore --from ${carried}/backup`)).restored).toEqual([]);
+    expect(
+      (await host.json<RestoreResult>(`backup restore --from ${carried}/backup --data-only`)).restored,
+    ).toEqual([]);
     expect(await everything()).toEqual(changed);
   });
 });

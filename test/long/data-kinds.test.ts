@@ -203,7 +203,8 @@ const snapshotsAndBackups: Operation[] = [
       });
       return { host, data: new DataKinds(newLab, "n1") };
     },
-    command: (kind) => `backup restore --from /mnt/usb/backup ${kind === "secondary" ? target(kind) : ""}`,
+    command: (kind) =>
+      `backup restore --from /mnt/usb/backup --data-only ${kind === "secondary" ? target(kind) : ""}`,
     destination: (kind) => places[kind],
     cleanUp: async () => newLab?.down(),
     cells: backupCells(copied, {

@@ -22,7 +22,7 @@ interface JobProps {
 }
 
 /** These errors only report a choice of the user, or ask for one. */
-const harmlessCodes = ["CANCELLED", "DATA_LOSS_UNCONFIRMED"];
+const harmlessCodes = ["CANCELLED", "CONSENT_NEEDED", "DATA_LOSS_UNCONFIRMED"];
 
 /** A relay repeats the error of another member's job. */
 function hasFailed({ kind, error }: Job): boolean {

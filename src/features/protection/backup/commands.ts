@@ -1,3 +1,4 @@
+import type { Job } from "#api/contract/jobs.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { parseDuration } from "#cli/duration.ts";
 import { confirmOption } from "#cli/option-values.ts";
@@ -18,7 +19,7 @@ import {
   targetTable,
   verifiedText,
 } from "./backup-text.ts";
-import type { Layout, PassphraseProof } from "./contract.ts";
+import type { Layout, PassphraseProof, RestoreResult } from "./contract.ts";
 import { needsFormatting } from "./disks/disk-consent.ts";
 import { findFiles } from "./finding/find-command.ts";
 import {
@@ -269,20 +270,46 @@ export const commands: CliCommand[] = [
       .option(
         "--yes",
         "when rebuilding a lost cluster, also restore its alert channels, web page accounts and snapshot policies, and resume the backups to this repository. The source 'cluster' restores only these settings",
-      ),
+      )
+      .option("--data-only", "leave those settings out, as in a test while the other cluster still runs"),
   ).run(async (session, sources, options) => {
     const { client } = session;
     const { from, backup: id, path, as } = options;
-    const selection = { id, sources: sources.map(sourceName), path, as, confirmed: options.yes || undefined };
-    const job = /[/:]/.test(from ?? "")
-      ? withCredentials(session, from ?? "", options, false, (credentials) =>
-          client.restoreRepository({ url: from ?? "", ...credentials, ...selection }),
+    if (options.yes && options.dataOnly)
+      throw new MicrocephError("USAGE", "--yes and --data-only contradict each other");
+    const selection = { id, sources: sources.map(sourceName), path, as };
+    const restore = async (start: (confirmed: boolean | undefined) => Promise<Job<RestoreResult>>) => {
+      const job = await start(options.dataOnly ? false : options.yes);
+      return session.finish(job).catch(async (error: unknown) => {
+        return session.finish(await start(await isFormerClusterLost(session, error)));
+      });
+    };
+    const { result } = /[/:]/.test(from ?? "")
+      ? await withCredentials(session, from ?? "", options, false, (credentials) =>
+          restore((confirmed) =>
+            client.restoreRepository({ url: from ?? "", ...credentials, ...selection, confirmed }),
+          ),
         )
-      : client.restoreBackup({ name: await chosenTarget(session, from, "--from "), ...selection });
-    const { result } = await session.finish(await job);
+      : await restore(async (confirmed) =>
+          client.restoreBackup({
+            name: await chosenTarget(session, from, "--from "),
+            ...selection,
+            confirmed,
+          }),
+        );
     await session.printDetails(result, restoredText);
   }),
 ];
+
+/** Asks the question with which a restore has failed. Throws `error` if it is another failure, or stays unanswered. */
+async function isFormerClusterLost({ io, format }: Session, error: unknown): Promise<boolean> {
+  if (!isMicrocephError(error, "CONSENT_NEEDED") || !io.isInteractive || format !== "table") throw error;
+  const answer = await io.ask(
+    "The backup is from another cluster. If that cluster is lost, this cluster takes over its backups, alerts and accounts.\nIs that cluster lost for good? [yes/no] ",
+  );
+  if (!/^(?:y|yes|n|no)$/i.test(answer?.trim() ?? "")) throw error;
+  return /y/i.test(answer ?? "");
+}
 
 async function setCredentials(
   { client, printResult }: Session,

@@ -210,7 +210,7 @@ export const restoreSelection = z.object({
     .boolean()
     .optional()
     .describe(
-      "also restore another cluster's alert channels, web page accounts, snapshot policies and backup target (default: false)",
+      "also restore another cluster's alert channels, web page accounts, snapshot policies and backup target; required, as true or false, if a restore without `sources` finds such settings",
     ),
 });
 export type RestoreSelection = Shape<typeof restoreSelection>;

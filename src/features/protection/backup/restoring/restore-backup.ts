@@ -128,7 +128,9 @@ export async function restoreBackup(
     repository,
     secrets,
   };
-  const settings = await planSettings(backup, selection, work);
+  // A job of an earlier version may already have restored data without an answer.
+  const confirmed = selection.confirmed ?? (resumed ? false : undefined);
+  const settings = await planSettings(backup, { ...selection, confirmed }, work);
   const steps: Step[] = inOrder(data, settings.steps);
   const failures: SourceFailure[] = [];
   for (const [index, { source, key = source, entry, run }] of steps.entries()) {

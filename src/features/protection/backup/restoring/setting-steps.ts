@@ -40,10 +40,13 @@ export interface SettingsPlan {
   readonly omissions: readonly string[];
 }
 
-/** Without the owner's confirmation, the plan has no steps, and only says what a confirmed restore would bring back. */
+/**
+ * Without the owner's confirmation, the plan has no steps, and only says what a confirmed restore would bring back.
+ * Throws CONSENT_NEEDED if a restore of everything has neither confirmed nor declined the settings.
+ */
 export async function planSettings(
   backup: ChosenBackup,
-  { sources, confirmed = false }: Pick<RestoreSelection, "sources" | "confirmed">,
+  { sources, confirmed }: Pick<RestoreSelection, "sources" | "confirmed">,
   work: Work,
 ): Promise<SettingsPlan> {
   const isNamed = sources.includes("cluster");
@@ -59,10 +62,9 @@ export async function planSettings(
     const text = `The backup does not include the source \`cluster\`, so you have to set up ${kinds} again.`;
     return { steps: [], omissions: [text] };
   }
+  let settings: SavedSetting[];
   try {
-    const settings = await missingSettings(entry, backup, work);
-    if (confirmed) return { steps: settings.map(stepOf), omissions: [] };
-    return { steps: [], omissions: unconfirmedText(settings, backup) };
+    settings = await missingSettings(entry, backup, work);
   } catch (error) {
     work.signal.throwIfAborted();
     const text = `${kinds} cannot be read from the backup: ${messageOf(error)}. Set them up again, or choose another backup with --backup`;
@@ -72,6 +74,16 @@ export async function planSettings(
       Promise.reject(new MicrocephError("BACKUP_INCOMPLETE", text, { cause: error }));
     return { steps: [{ source: "settings", run }], omissions: [] };
   }
+  if (confirmed) return { steps: settings.map(stepOf), omissions: [] };
+  if (confirmed === false || isNamed || !settings.some((one) => "title" in one))
+    return { steps: [], omissions: unconfirmedText(settings, backup) };
+  throw new MicrocephError(
+    "CONSENT_NEEDED",
+    "the backup is from another cluster, whose backups, alerts and accounts continue here only if you agree",
+    {
+      hint: "If that cluster is lost, run the command again with --yes. If you only test the restore, add --data-only. Nothing was changed.",
+    },
+  );
 }
 
 async function missingSettings(entry: Entry, backup: ChosenBackup, work: Work): Promise<SavedSetting[]> {
