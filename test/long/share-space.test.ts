@@ -87,10 +87,13 @@ rootSuite("the space of shares", "mounts", () => {
   afterAll(() => lab?.down());
 
   it("gives a new Time Machine share a short policy, and offers it to an existing share", async () => {
+    expect.soft(await host.sh("microceph share create mac --time-machine")).toContain("the quota limits");
     await host.sh("microceph share create mac --time-machine");
     expect.soft((await host.json<SnapshotList>("snapshot list mac")).policy?.keep).toBe("3d");
     const command = "microceph snapshot policy set photos --keep 3d";
-    expect.soft(await host.sh("microceph share set photos --time-machine true")).toContain(command);
+    expect
+      .soft(await host.sh("microceph share set photos --time-machine true --quota none"))
+      .toContain(command);
     const { recommendations } = await host.json<Advice>("advise");
     expect.soft(recommendations.flatMap(({ commands }) => commands)).toContain(command);
     expect((await host.json<SnapshotList>("snapshot list photos")).policy?.keep).toBe("24h,7d,4w");

@@ -50,7 +50,7 @@ export const commands: CliCommand[] = [
     .preset("--client <address>", clientHelp("SMB and NFS"), collect, [])
     .option(
       "--quota <size>",
-      "maximum size of the share, such as 500GiB or 2TiB; T and TB also mean TiB",
+      "maximum size of the share, such as 500GiB or 2TiB, or 'none'; T and TB also mean TiB (default: none, or up to half of the free space for Time Machine)",
       quota,
     )
     .option("--time-machine", "offer the share to macOS as a backup target")
@@ -95,7 +95,7 @@ export const commands: CliCommand[] = [
         clients: options.client,
         smb_clients: unlessEmpty(options.smbClient),
         nfs_clients: unlessEmpty(options.nfsClient),
-        quota_bytes: options.quota || undefined,
+        quota_bytes: options.quota === 0 && options.timeMachine ? null : options.quota || undefined,
         time_machine: options.timeMachine,
         vip,
         erasure: options.erasure,
@@ -157,7 +157,11 @@ export const commands: CliCommand[] = [
       truth,
     )
     .option("--nfs <bool>", "whether the share is offered by NFS", truth)
-    .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
+    .option(
+      "--time-machine <bool>",
+      "whether the share is offered to macOS as a backup target; without a quota, it gets up to half of the free space",
+      truth,
+    )
     .option(
       "--expect-mass-changes <bool>",
       "whether much of the share is rewritten routinely; such a share gets no alerts and no holds after ransomware",

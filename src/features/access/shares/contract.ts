@@ -206,7 +206,10 @@ export const createShareRequest = z.strictObject({
     ),
   smb_clients: protocolClients("SMB"),
   nfs_clients: protocolClients("NFS"),
-  quota_bytes: quota.optional(),
+  quota_bytes: quota
+    .nullable()
+    .optional()
+    .describe("null for no quota (default: none, or up to half of the free space with `time_machine`)"),
   time_machine: flag("offer the share to macOS as a backup target"),
   recycle_seconds: recycleSeconds
     .nullable()
@@ -266,7 +269,10 @@ export const setShareRequest = z.strictObject({
   smb_clients: protocolClients("SMB"),
   nfs_clients: protocolClients("NFS"),
   quota_bytes: quota.nullable().optional().describe("the maximum size of the share; null removes the quota"),
-  time_machine: z.boolean().optional(),
+  time_machine: z
+    .boolean()
+    .optional()
+    .describe("turning it on gives a share without a quota the default quota, unless `quota_bytes` is set"),
   expect_mass_changes: expectMassChanges,
   recycle_seconds: recycleSeconds.nullable().optional().describe("null turns the recycle bin off"),
   erasure,

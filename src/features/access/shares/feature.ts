@@ -10,6 +10,8 @@ import { canWrite } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   displacedShares,
+  findShare,
+  isSameName,
   refOf,
   shareEntry,
   sharesOf,
@@ -22,7 +24,7 @@ import type { Call } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { allKeptFiles, checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
-import { type RemovedShare, shareEndpoints } from "./contract.ts";
+import { type CreateShareRequest, type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { formerBinEntry } from "./former-bins.ts";
 import { refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
@@ -43,6 +45,7 @@ import { shareSessions } from "./sessions.ts";
 import { namesUsers } from "./settings.ts";
 import { keepExportsAligned } from "./share-exports.ts";
 import { readUsage } from "./space.ts";
+import { defaultQuota } from "./time-machine-quota.ts";
 
 const callTimeoutMs = 8_000;
 
@@ -61,6 +64,16 @@ async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Pr
     }
   }
   return removed;
+}
+
+/** A repeated request keeps the share's quota, and a failover brings files whose size is unknown. */
+async function withDefaultQuota(request: CreateShareRequest, call: Call): Promise<CreateShareRequest> {
+  if (!request.time_machine || request.quota_bytes !== undefined || request.confirmed) return request;
+  const existing = findShare(call.cluster.document.view().services, request.name);
+  if (existing !== undefined) return { ...request, quota_bytes: existing.quotaBytes };
+  const kept = (await formerShares(call)).filter(({ name }) => isSameName(name, request.name));
+  const usedBytes = Math.max(0, ...kept.map(({ used_bytes: bytes }) => bytes ?? 0));
+  return { ...request, quota_bytes: await defaultQuota(usedBytes, call) };
 }
 
 /** The options that turn a protocol on again for those who had access, preferably a protocol that can write. */
@@ -125,7 +138,7 @@ export const feature: Feature<typeof shareEndpoints> = {
     shareUsage: ({ name, path }, call) => readUsage(shareNamed(call.cluster, name), path, call),
     createShare: async (request, call) => {
       const { vip, confirmed, new_user: user } = request;
-      const settings = await checkCreation(request, call);
+      const settings = await checkCreation(await withDefaultQuota(request, call), call);
       await checkVirtualIp(vip, call);
       if (user !== undefined) await createUser({ kind: "prepare", ...user }, call);
       const hasDefaultUsers = request.preselected || (!namesUsers(request) && settings.users.length > 0);
@@ -142,6 +155,12 @@ export const feature: Feature<typeof shareEndpoints> = {
     setShare: async ({ name, ...change }, call) => {
       const requestedOn = shareNamed(call.cluster, name);
       await checkChange(name, change, call);
+      const { timeMachine, quotaBytes } = requestedOn;
+      if (change.time_machine && change.quota_bytes === undefined && !timeMachine && quotaBytes === null) {
+        const options = { deadlineMs: callTimeoutMs, signal: call.signal };
+        const files = await readSubvolume(call.ceph, requestedOn, options);
+        change.quota_bytes = await defaultQuota(files?.usedBytes ?? 0, call);
+      }
       return call.start(setShareJob, { name, change, requestedOn });
     },
     renameShare: async (request, call) => call.join(renameShareJob, await checkRename(request, call)),

@@ -37,7 +37,7 @@ export function shareText(share: ShareRow): string {
     ...(share.squash === undefined || share.squash === "root" ? [] : [["NFS squash", share.squash]]),
     ["Used", usedText(share)],
     ["Quota", quotaText(share)],
-    ...(share.time_machine ? [["Time Machine", "yes"]] : []),
+    ...(share.time_machine ? [["Time Machine", `yes; ${timeMachineLimit(share)}`]] : []),
     ...(share.expect_mass_changes ? [["Mass changes", "expected, so ransomware raises no alert"]] : []),
     ...(share.recycle_bin ? [["Recycle bin", recycleBinText(share.recycle_bin)]] : []),
     ...(share.last_import ? [["Last import", lastImportText(share.last_import)]] : []),
@@ -49,6 +49,12 @@ export function shareText(share: ShareRow): string {
     .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
   return `${aligned(fields, "")}${connect}${addressNotes(share)}${nobodyNote(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${failoverNote(share)}`;
+}
+
+export function timeMachineLimit({ quota_bytes: quota }: Pick<ShareRow, "quota_bytes">): string {
+  return quota === null
+    ? "without a quota, the backups can fill the cluster"
+    : `the quota limits the backups to ${formatBytes(quota)}`;
 }
 
 export const importStates = {

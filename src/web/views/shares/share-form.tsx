@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareRow } from "#features/access/shares/contract.ts";
-import { allowedClients, offers } from "#features/access/shares/share-text.ts";
+import { allowedClients, offers, timeMachineLimit } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { defaultRecycleSeconds, recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { durationInWords } from "#ids/duration.ts";
@@ -84,7 +84,10 @@ export function ShareDialog({ share }: Props): VNode {
     const { name } = outcome.result;
     if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
       toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
-    return share ? outcome : { ...outcome, next: <ConnectShare name={name} /> };
+    const startsBackups = form.timeMachine && !share?.time_machine;
+    const saved = startsBackups ? await call("share", { name }).catch(() => null) : null;
+    const text = saved ? `${outcome.text} Time Machine is on, and ${timeMachineLimit(saved)}.` : outcome.text;
+    return { ...outcome, text, ...(!share && { next: <ConnectShare name={name} /> }) };
   };
   return (
     <ConfirmDialog
@@ -168,6 +171,7 @@ export function ShareDialog({ share }: Props): VNode {
           <Check
             name="timeMachine"
             label="Offer the share for Time Machine backups"
+            hint="A share without a quota then gets up to half of the free space. You can change or remove that quota later."
             checked={timeMachine}
             onChange={setTimeMachine}
           />
