@@ -258,7 +258,9 @@ labSuite("three fresh hosts, no command", () => {
       .map((node, n) => `- ${node} (${ips[n]})\n  Services: mds, mgr, mon, osd\n  Disks: 1\n`)
       .join("")}`;
     expect(shown.slice(0, layout.length)).toBe(layout);
-    expect(shown.slice(layout.length)).toMatch(/^Health: HEALTH_.*\nSurvives: .*\nWritable: .*\n$/);
+    expect(shown.slice(layout.length)).toMatch(
+      /^Health: HEALTH_.*\nSurvives: .*\nWritable: .*\n(?:Backed up: nothing\n)?$/,
+    );
   });
 
   it("bring back an OSD that was killed, and touch no other daemon", async () => {

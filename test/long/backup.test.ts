@@ -132,6 +132,7 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
     expect(await everything()).toEqual(original);
     expect(await (await smbClient()).read("alice", "photos", "letter")).toBe("the original");
     expect(await host.sh("ceph config-key ls")).not.toContain("microceph/backup");
+    expect(await host.sh("microceph status")).toContain("\nBacked up: nothing\n");
     await host.attachDisk("500M");
     await host.sh(`cp -a ${carried}/backup /mnt/usb; microceph backup target add usb /mnt/usb/backup`);
     expect((await lab.cephStatus("n1")).backups).toEqual([

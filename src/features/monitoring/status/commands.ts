@@ -34,6 +34,7 @@ async function showStatus(session: Session): Promise<void> {
       (clean) =>
         deploymentSummary(clean) +
         healthSummary(clean) +
+        (clean.not_backed_up ? "Backed up: nothing\n" : "") +
         protectionSummary(clean.backups ?? [], clean.asOf) +
         mirrorSummary(clean.mirrors ?? [], clean.asOf),
     );

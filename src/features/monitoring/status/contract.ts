@@ -70,6 +70,10 @@ const statusReport = meshStatus.extend({
     .array(shareProtection)
     .optional()
     .describe("when each share was last backed up; omitted if no backup target is configured"),
+  not_backed_up: z
+    .literal(true)
+    .optional()
+    .describe("set if the cluster has a share or a pool for data, but no backup target"),
   mirrors: z
     .array(mirrorCopy)
     .optional()

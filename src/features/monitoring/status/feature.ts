@@ -60,7 +60,7 @@ export const feature: Feature<typeof statusEndpoints> = {
         ...mesh,
         health: shownHealth(health, conditions, incidents),
         ...headroomOf(daemon),
-        ...protectionOf(cluster?.document.view().services ?? {}),
+        ...protectionOf(cluster?.document.view().services ?? {}, cluster?.cephView.maps.pools ?? []),
         ...mirrorsOf(cluster?.document.view().services ?? {}),
         disks: cluster === null ? [] : configuredDisks(cluster),
         services: services(daemon, cluster),

@@ -75,6 +75,10 @@ function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
   } else if (cluster) {
     rows.push(["Health", paint("yellow", "Ceph has not responded to this node yet")]);
   }
+  if (report.not_backed_up) {
+    rows.push(["Backup", `${paint("yellow", "your data is not backed up")}. To add a backup disk, run:`]);
+    rows.push(["", paint("bold", "microceph backup target add NAME PATH")]);
+  }
   rows.push(...protectionRows(report.backups ?? [], report.asOf));
   rows.push(...mirrorRows(report.mirrors ?? [], report.asOf));
   if (cluster) {

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { time } from "#api/contract/shape.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { findShare, idOfShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
@@ -91,10 +92,19 @@ export async function stateFromRepository(
   };
 }
 
-/** The time of each share's last backup to an undamaged target outside the cluster. Empty if there is no target. */
-export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
+/**
+ * The time of each share's last backup to an undamaged target outside the cluster.
+ * @param pools the pools stand for images and buckets, which `status` cannot list from local knowledge
+ */
+export function protectionOf(
+  services: DesiredServices,
+  pools: readonly { readonly name: string; readonly applications: readonly string[] }[],
+): { backups?: ShareProtection[]; not_backed_up?: true } {
   const targets = targetsOf(services).flatMap(disksOf);
-  if (targets.length === 0) return {};
+  if (targets.length === 0) {
+    const hasPool = pools.some(({ name, applications }) => !isCephsOwn(name, applications));
+    return hasPool || sharesOf(services).length > 0 ? { not_backed_up: true } : {};
+  }
   const intact = targets.filter(({ state }) => state.damage === null && state.insideCluster == null);
   const backups = sharesOf(services).map((share) => {
     const { name, createdAt } = share;
