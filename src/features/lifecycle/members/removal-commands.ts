@@ -31,7 +31,7 @@ export const removalCommands = [
     .argument("<node>", nodeHelp)
     .option(
       "--dead",
-      "remove a member that has failed permanently, and give up any data that only its disks hold; if its data disks still work, use `cluster take-back` instead",
+      "remove a member that has failed permanently, once its data is available on other disks; if its data disks still work, use `cluster take-back` instead",
     )
     .option(
       "-f, --force",
