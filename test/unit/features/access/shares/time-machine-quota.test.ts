@@ -1,4 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
+import * as firstGateway from "#features/access/ingress/first-gateway.ts";
 import * as checks from "#features/access/shares/checks.ts";
 import { createShareRequest, setShareRequest } from "#features/access/shares/contract.ts";
 import { feature } from "#features/access/shares/feature.ts";
@@ -21,6 +22,7 @@ function clusterWith(shares: readonly Partial<Share>[], writableBytes: number | 
   vi.spyOn(subvolumes, "readSubvolume").mockResolvedValue({ path: "/", usedBytes: 700 * gib });
   vi.spyOn(checks, "allKeptFiles").mockResolvedValue([]);
   vi.spyOn(checks, "checkChange").mockResolvedValue();
+  vi.spyOn(firstGateway, "checkVirtualIp").mockResolvedValue();
   vi.spyOn(checks, "checkCreation").mockImplementation(async (request) =>
     newSettings(request, { fs: "shares", users: [] }),
   );

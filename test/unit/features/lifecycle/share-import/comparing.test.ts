@@ -23,7 +23,7 @@ function importing(imported: number) {
   const job = { request: null as Json, memory: null as Json, state: "running", error: { code: "" } };
   let compared: boolean | undefined;
   vi.spyOn(cephWait, "untilCephAnswers").mockResolvedValue();
-  vi.spyOn(sources, "resolveSource").mockResolvedValue({ kind: "directory", root: "/old", folder: [] });
+  vi.spyOn(sources, "resolveSource").mockResolvedValue({ kind: "directory", path: "/old", folder: [] });
   vi.spyOn(task, "runTask").mockImplementation(async (name, { checksum }) => {
     compared = checksum;
     if (name === "copy") return { ...none, ...omissions, unchanged: 0, report: null, replaced: null };

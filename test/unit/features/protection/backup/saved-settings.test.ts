@@ -268,12 +268,15 @@ it.skipIf(!isInstalled("restic"))(
           snapshot: (await repository.snapshots())[0]?.id,
         });
         const backup = { id: "0123abcd", catalog: { entries: [stored] }, isOwn: false, repository };
-        const planFor = (confirmed: boolean, change = {}, sources: string[] = []) =>
+        const planFor = (confirmed: boolean | undefined, change = {}, sources: string[] = []) =>
           planSettings(
             { ...backup, secrets: { passphrase }, ...change },
             { sources, confirmed },
             work as unknown as CephWork,
           );
+        await expect(planFor(undefined)).rejects.toMatchObject({ code: "CONSENT_NEEDED" });
+        expect((await planFor(undefined, { isOwn: true })).steps).toEqual([]);
+        expect((await planFor(undefined, {}, ["cluster"])).omissions.join()).toContain("--yes");
         const unconfirmed = await planFor(false);
         expect(unconfirmed.steps).toEqual([]);
         expect(unconfirmed.omissions.join()).toMatch(/the backup target usb.*--backup 0123abcd --yes/);
