@@ -85,6 +85,7 @@ export function ShareDialog({ share }: Props): VNode {
     if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
       toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
     const startsBackups = form.timeMachine && !share?.time_machine;
+    // Any error: the share has been saved, and the list of shares shows its quota too.
     const saved = startsBackups ? await call("share", { name }).catch(() => null) : null;
     const text = saved ? `${outcome.text} Time Machine is on, and ${timeMachineLimit(saved)}.` : outcome.text;
     return { ...outcome, text, ...(!share && { next: <ConnectShare name={name} /> }) };

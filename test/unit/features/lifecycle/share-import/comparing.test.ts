@@ -3,7 +3,7 @@ import * as outcomes from "#features/cluster/jobs/outcomes.ts";
 import { importEndpoints } from "#features/lifecycle/share-import/contract.ts";
 import { feature } from "#features/lifecycle/share-import/feature.ts";
 import * as task from "#features/lifecycle/share-import/import-task.ts";
-import { importJob } from "#features/lifecycle/share-import/job.ts";
+import { importJob, topicOf } from "#features/lifecycle/share-import/job.ts";
 import * as sources from "#features/lifecycle/share-import/sources.ts";
 import type { Json } from "#ids/json.ts";
 import type { Call } from "#node/call.ts";
@@ -32,7 +32,7 @@ function importing(imported: number) {
     return { plan, needed: 0, used: 0, pool: "data" };
   });
   vi.spyOn(outcomes, "jobOutcomes").mockImplementation(() => {
-    const topic = job.request && importJob.topic?.(job.request as never);
+    const topic = job.request && topicOf(job.request as never);
     return topic ? [{ id: "1", state: job.state, topic, member: { id: member.cluster.self } } as never] : [];
   });
   const call = {
