@@ -162,7 +162,10 @@ jobs:
           path: dist/packages
       - name: Compare the files with those that were checked
         if: env.HAS_BUILD == 'true'
-        run: cd dist/packages && sha256sum --check --strict VERIFIED SHA256SUMS
+        run: |
+          cd dist/packages
+          sha256sum --check --strict VERIFIED SHA256SUMS
+          find . -name '*.img.sha256' -exec sha256sum --check --strict {} +
       - run: printenv GITHUB_TOKEN | skopeo login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY"
       - name: Sign and publish
         env:

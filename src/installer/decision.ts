@@ -38,7 +38,6 @@ export interface DiskFacts {
 /** What an installation on one disk does. */
 export interface Plan {
   readonly disk: DiskFacts;
-  readonly isOnlyDisk: boolean;
   /** The areas whose content is lost. With our own layout, the table and all other areas are kept. */
   readonly erased: readonly Area[];
   /** Why the disk cannot be used; null if it can. */
@@ -58,8 +57,7 @@ export function decide(disks: readonly DiskFacts[]): Decision {
     const erased = disk.areas.filter(
       ({ number }) => !disk.hasOwnLayout || (number !== null && number <= systemNumber),
     );
-    const isOnlyDisk = disks.every((other) => other === disk || !other.isInternal);
-    return { disk, isOnlyDisk, erased, refusal: refusalOf(disk, erased) };
+    return { disk, erased, refusal: refusalOf(disk, erased) };
   });
   return { plans, unattended: unattendedPlan(plans) ?? null };
 }

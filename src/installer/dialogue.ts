@@ -79,7 +79,7 @@ async function hasConsent({ disk, erased }: Plan, screen: Screen): Promise<boole
     "",
     "This also erases:",
     ...losses,
-    "If the cluster's other machines are not working, its data can be lost for good.",
+    "Unless two other machines of the cluster are working, its data can be lost for good.",
   );
   // A console can have any keyboard, so the phrases avoid the letters y and z, which change places.
   return confirms("erase cluster state");

@@ -6,7 +6,7 @@ const mib = 2 ** 20;
 export const leastDiskBytes = 30e9;
 const systemLimitBytes = 64e9;
 
-/** A smaller remainder of a machine's only disk stays unused. */
+/** A smaller remainder of the disk stays unused. */
 const leastDataBytes = 1024 * mib;
 
 export interface PlannedPartition {
@@ -41,12 +41,12 @@ const data = { name: "microceph-data", type: "0fc63daf-8483-4772-8e79-3d69d8477d
  */
 export const markSector: string = "MicroCeph Mesh: unfinished installation\n".padEnd(512, "\0");
 
-/** The partitions of a new table. Only a machine's only disk gets a partition for data. */
-export function planPartitions(diskBytes: number, isOnlyDisk: boolean): PlannedPartition[] {
+/** The partitions of a new table. What the system does not need becomes a partition for data. */
+export function planPartitions(diskBytes: number): PlannedPartition[] {
   const wholeMib = (bytes: number): number => bytes - (bytes % mib);
   // The last MiB holds the backup of the table.
   const end = wholeMib(diskBytes) - mib;
-  const systemEnd = isOnlyDisk ? Math.min(end, wholeMib(systemLimitBytes)) : end;
+  const systemEnd = Math.min(end, wholeMib(systemLimitBytes));
   const rest = { ...data, start: systemEnd, bytes: end - systemEnd };
   return [
     efiPartition,

@@ -32,7 +32,7 @@ export function permit(
 /** Installs the system. From the first write until `complete` ends, the disk carries a mark and has no boot loader. */
 export async function install(
   device: WritableDevice,
-  { disk, isOnlyDisk }: Plan,
+  { disk }: Plan,
   identity: Identity,
   report: (step: string) => void,
 ): Promise<void> {
@@ -43,14 +43,14 @@ export async function install(
     begins: markSector,
   };
   await writeZeros(device, [mark]);
-  if (!disk.hasOwnLayout) await writeTable(device, isOnlyDisk);
+  if (!disk.hasOwnLayout) await writeTable(device);
   const sectorBytes = await run("blockdev", ["--getss", device.path]);
   await writeSystem({ partition: await systemPartition(device), efiImage, sectorBytes }, identity, report);
 }
 
 /** The table replaces the mark at the start of the disk, so the EFI partition gets its mark first. */
-async function writeTable(device: WritableDevice, isOnlyDisk: boolean): Promise<void> {
-  const partitions = planPartitions(device.bytes, isOnlyDisk);
+async function writeTable(device: WritableDevice): Promise<void> {
+  const partitions = planPartitions(device.bytes);
   const ends = partitions.flatMap(({ start, bytes }) =>
     [startOfDevice, endOfDevice(bytes)].map(({ offset, length }) => ({ offset: start + offset, length })),
   );

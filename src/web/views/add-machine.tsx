@@ -33,6 +33,7 @@ export function AddMachine(): VNode {
           <div class="one-line">
             <Copy label="the line" text={offer.line} />
           </div>
+          <p>For a machine from the USB stick, paste the line on its page, under “Join with a line”.</p>
           <p>Keep the line secret. It admits one machine, which can then read all data.</p>
           {isClosed && (
             <Notice tone="warning">

@@ -74,15 +74,12 @@ it("refuses a disk with partitions that it could not probe, even in our own layo
   expect(unattended(disk("sda", 100, { ...hidden, installation: "unfinished" }))).toBeUndefined();
 });
 
-it("leaves the rest of a machine's only disk for data", () => {
-  const [, system, data] = planPartitions(500e9, true);
+it("leaves the rest of a large disk for data", () => {
+  const [, system, data] = planPartitions(500e9);
   expect(data?.start).toBe((system?.start ?? 0) + (system?.bytes ?? 0));
   expect(data?.start).toBeLessThanOrEqual(64e9);
   expect(data?.bytes).toBeGreaterThan(435e9);
-  expect(planPartitions(64.1e9, true)).toHaveLength(2);
-  expect(planPartitions(500e9, false).map(({ bytes }) => bytes > 499e9)).toEqual([false, true]);
-  const { plans } = decide([disk("sda", 100), disk("usb", 100, { isInternal: false })]);
-  expect(plans.map(({ isOnlyDisk }) => isOnlyDisk)).toEqual([true, false]);
+  expect(planPartitions(64.1e9)).toHaveLength(2);
 });
 
 it.each<[string, DiskFacts[]]>([

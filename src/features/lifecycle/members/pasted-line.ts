@@ -32,6 +32,8 @@ export function requestOfLine(pasted: string, architecture: string): Draft<typeo
   return { token, package: { build, sha256, size: Number(size), urls } };
 }
 
+/** A refused second attempt does not hide the job that is still running. */
 export async function lastTokenJoin(client: Pick<ApiClient, "jobs">): Promise<Job | undefined> {
-  return (await client.jobs()).findLast(({ kind }) => kind === "cluster.join");
+  const joins = (await client.jobs()).filter(({ kind }) => kind === "cluster.join");
+  return joins.find(({ state }) => state === "running") ?? joins.at(-1);
 }

@@ -30,6 +30,8 @@ const memorySchema = z.object({ added: z.array(z.object({ address: z.string(), p
 
 /** Milliseconds for which a token that no member knows is shown again: what one member was told takes a moment. */
 const unknownMs = 15_000;
+/** A machine without a terminal cannot abandon a pasted line, so the wait for the first answer ends by itself. */
+const lineAnswerMs = 300_000;
 /** An unreachable address in a token delays the join by at most this long. */
 const keyCheckMs = 1_000;
 /** How long a new member waits for its ceph.conf. The join succeeds without it, because Ceph may be down. */
@@ -80,6 +82,7 @@ async function joinByToken(
 ): Promise<ResultOf<typeof clusterEndpoints.joinByToken>> {
   const { daemon } = tools;
   const content = readToken(token);
+  if (offered !== undefined) await installOffered(offered, tools);
   const { membership, staticPeers } = daemon;
   const lobbies = lobbiesIn(content, daemon.settings.lobbyPort);
   const isKnown = ({ address, port }: StaticPeer): boolean =>
@@ -100,11 +103,10 @@ async function joinByToken(
     membership.join(content.cluster);
     await checkOwnKey(tools);
     try {
-      if (offered !== undefined) await installOffered(offered, tools);
       await shown(content, lobbies, tools);
     } catch (error) {
       // It is as if nobody had asked: neither bound to that cluster nor looking for it.
-      if (isMicrocephError(error) && !tools.signal.aborted) {
+      if (isMicrocephError(error, "TOKEN_REFUSED") || isMicrocephError(error, "PEER_UNREACHABLE")) {
         forget();
         chooseAddress(daemon.store, undefined);
         membership.joinAny();
@@ -160,11 +162,12 @@ async function checkOwnKey({ daemon: { duplicates, events }, signal }: NodeWork)
   while (duplicates.isReplacingKey) await events.next(signal, 1_000);
 }
 
-/** Until a member honours it. Throws TOKEN_REFUSED. */
+/** Until a member honours it. Throws TOKEN_REFUSED or PEER_UNREACHABLE. */
 async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools: NodeWork): Promise<void> {
   const { cluster, secret } = token;
   const { daemon, signal } = tools;
   let refusedSince: number | null = null;
+  const begin = daemon.steadyNow();
   for (;;) {
     const showing = { lobbies, cluster, secret, at: daemon.now(), signal };
     const outcome = await daemon.membership.presentToken(showing);
@@ -182,10 +185,17 @@ async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools:
       tools.report(20, "the cluster does not know the token yet; retrying");
     } else {
       refusedSince = null;
-      tools.report(
-        10,
-        `waiting for an answer from a member that can accept the token; trying ${lobbies.map(({ address }) => address).join(", ")}`,
-      );
+      const addresses = lobbies.map(({ address }) => address).join(", ");
+      if (token.keepsName && now - begin >= lineAnswerMs) {
+        throw new MicrocephError(
+          "PEER_UNREACHABLE",
+          `no member at ${addresses} could accept the line's token`,
+          {
+            hint: "Check that the cluster works, and that this machine is in its network. Then use a new line.",
+          },
+        );
+      }
+      tools.report(10, `waiting for an answer from a member that can accept the token; trying ${addresses}`);
     }
     await daemon.events.next(signal, 1_000);
   }
