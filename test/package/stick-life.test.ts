@@ -97,6 +97,19 @@ describe("a PC and two other machines", () => {
       900,
     );
 
+  /** Submits the dialog until a command succeeds. The emulated PC misses some of the deadlines for real machines. */
+  async function submitPatiently(isDone: string): Promise<void> {
+    const submit = page.dialog.locator("[type=submit]");
+    const attempt = async () => {
+      if ((await others[0].type(isDone)).exitCode === 0) return true;
+      if (await page.dialog.getByRole("alert").isVisible()) await submit.click();
+      return false;
+    };
+    await submit.click();
+    await expect.poll(attempt, { timeout: 2 * tenMinutes, interval: 10_000 }).toBe(true);
+    await page.page.reload();
+  }
+
   step("form a cluster, whose first account the link on the stick creates", async () => {
     await using installer = await machine.start(machine.stick, nvme);
     const address = await switchOn(installer);
@@ -105,19 +118,25 @@ describe("a PC and two other machines", () => {
     const browser = await browserIn(network, [`--host-resolver-rules=MAP ${name}.local ${address}`]);
     web = page = await WebPage.through(browser, await linkOn(machine.stick, name), browserDirectory(network));
     await page.sees(/The cluster consists of .+, .+, /, page.page, tenMinutes);
+    await others[0].until("ceph mon stat | grep 'quorum 0,1,2' && ceph -s | grep 'standbys: .*, '", 900);
     await pc?.picture("stick-console");
     await page.createAdministrator();
   });
 
   step("get their disks and a share from the browser, and a client stores files", async () => {
+    await page.page.goto(`https://${others[0].address}:7445/`);
+    await page.fill(administrator);
+    await page.button("Sign in").click();
+    await page.sees("Served by");
     const disks = [`in ${name}`];
     for (const host of others)
       disks.push(`${await host.plug(await network.createDisk("16G"))} in ${host.name}`);
-    for (const disk of disks) {
+    // The PC's disk comes last, so that no pool waits for its slow OSD alone.
+    for (const [count, disk] of disks.reverse().entries()) {
       await page.go("Disks");
       await page.button("Add a disk").first().click();
-      await page.dialog.getByText(disk).click();
-      await page.submit();
+      await page.dialog.getByText(disk).click({ timeout: tenMinutes });
+      await submitPatiently(`ceph osd stat | grep ' ${count + 1} up'`);
     }
     await untilClean();
     await page.go("Shares");
@@ -143,10 +162,6 @@ describe("a PC and two other machines", () => {
     const osd = (await host.ok(`ceph osd ls-tree ${former}`)).trim();
     const identity = () => host.ok(`ceph osd info ${osd} | grep -o '[^ ]*$'`);
     const before = await identity();
-    await page.page.goto(`https://${host.address}:7445/`);
-    await page.fill(administrator);
-    await page.button("Sign in").click();
-    await page.sees("Served by");
     await pc?.[Symbol.asyncDispose]();
     await using installer = await machine.start(machine.stick, nvme);
     await installer.answers("Reinstall MicroCeph Mesh", "\u000e");
@@ -164,7 +179,7 @@ describe("a PC and two other machines", () => {
     await page.submit();
     await page.sees(`${former} was reinstalled as ${name}`, page.page, tenMinutes);
     await page.button("Take back").click();
-    await page.submit();
+    await submitPatiently(`microceph cluster list | grep -c microceph- | grep -x 1`);
     await untilClean();
     expect(await identity()).toBe(before);
     // Clients read from the primary copy.

@@ -5,6 +5,7 @@ import { appendFileSync, copyFileSync } from "node:fs";
 import { connect } from "node:net";
 import { basename, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { setSessionNice } from "#ceph/daemons/priority.ts";
 import { waitUntil } from "#process/wait-until.ts";
 import { capture, run } from "#scripts/lab/run.ts";
 import { treesDirectory } from "#scripts/lab/trees.ts";
@@ -76,18 +77,22 @@ export class UefiMachine implements AsyncDisposable {
       ? "tap,ifname=pc,script=no,downscript=no"
       : `user,restrict=on,hostfwd=tcp:127.0.0.1:${port}-:22`;
     const [program = "", ...args] = [
-      ...(lan ? ["nsenter", `--net=/run/netns/${lan}`] : []),
+      ...(lan ? ["setpriv", "--pdeathsig", "KILL", "nsenter", `--net=/run/netns/${lan}`] : []),
       ...unpackedQemu(),
       ...(runsCeph ? instructionClockArguments() : acceleratorArguments("tcg")),
       ...["-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-m", "3072"],
       ...["-drive", `if=pflash,format=raw,readonly=on,file=${usr}/share/OVMF/OVMF_CODE_4M.ms.fd`],
+      ...(lan ? ["-smp", "2"] : []),
       ...["-drive", `if=pflash,format=raw,file=${variables}`],
       ...["-netdev", `${cable},id=lan`],
       ...["-device", "e1000e,netdev=lan,romfile=", "-device", "qemu-xhci"],
       ...["-display", "none", "-serial", "stdio", "-monitor", `unix:${directory}/monitor,server=on,wait=off`],
       ...disks.flatMap(deviceArguments),
     ];
-    return new UefiMachine(spawn(program, args), directory, port);
+    // A member with peers runs in real time, so it must win against them for the processors.
+    const qemu = spawn(program, args, { detached: lan !== "" });
+    if (lan) await setSessionNice(qemu.pid ?? 0, -10);
+    return new UefiMachine(qemu, directory, port);
   }
 
   /** Waits for a text on the console, and returns what came before it. */
