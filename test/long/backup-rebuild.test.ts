@@ -53,9 +53,8 @@ rootSuite("restores in any order", "mounts", () => {
 
   async function everything(): Promise<unknown> {
     const settings = async (name: string): Promise<object> => {
-      const { path, used_bytes, endpoints, gateways_fail_over, failover_needs, ...rest } = await host.json<
-        Record<string, unknown>
-      >(`share show ${name}`);
+      const { path, instance, used_bytes, endpoints, gateways_fail_over, failover_needs, ...rest } =
+        await host.json<Record<string, unknown>>(`share show ${name}`);
       return rest;
     };
     const listing = "-path ./volumes/microceph-shares -prune -o -name '_*' -prune -o";
