@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { planPartitions } from "#installer/layout.ts";
 import { run } from "#scripts/lab/run.ts";
 import { newSetupSecret, setupHash, setupLink } from "#state/setup-link.ts";
 import { administrator, WebPage } from "#test/lab/support/web-page.ts";
@@ -52,141 +53,154 @@ function step(title: string, act: () => Promise<void>): void {
   it(title, { timeout }, () => withInspection(network, act));
 }
 
-describe("a PC and two other machines", () => {
+describe("a PC from the stick, and two other machines", () => {
   const clientPackages = ["smbclient", "avahi-daemon", "libnss-mdns"];
-  let router: DhcpRouter;
-  let others: [StockMachine, StockMachine];
-  let client: StockMachine;
   let machine: Awaited<ReturnType<typeof prepare>>;
   let nvme: Disk;
-  let pc: UefiMachine | undefined;
   let name: string;
+  let client: StockMachine;
+  let others: [StockMachine, StockMachine];
   let page: WebPage;
-  let files: OwnerFiles;
+
+  async function untilInstalled(installer: UefiMachine): Promise<void> {
+    name = /microceph-\w+/.exec((await installer.sees(" is installed")).slice(-40))?.[0] ?? "";
+    await installer.powersOff();
+  }
+
+  async function connectClient(): Promise<void> {
+    await createNetwork();
+    client = await network.add(await stockTree("trixie", clientPackages));
+    await client.ok(`apt-get install -y --no-install-recommends ${clientPackages.join(" ")}`);
+  }
+
+  /** Starts the other two machines, and opens the PC's link on the stick. */
+  async function formCluster(address: string): Promise<void> {
+    others = [await network.add(tree, "24G"), await network.add(tree, "24G")];
+    await others[0].until("timeout 20 ceph mon stat | grep 'quorum 0,1,2'", 900);
+    const browser = await browserIn(network, [`--host-resolver-rules=MAP ${name}.local ${address}`]);
+    web = page = await WebPage.through(browser, await linkOn(machine.stick, name), browserDirectory(network));
+    await page.sees(/The cluster consists of .+, .+, /, page.page, tenMinutes);
+  }
 
   beforeAll(async () => {
     machine = await prepare(image, join(work, "pc"));
     nvme = await machine.disk("only", "nvme", 80);
-    await createNetwork();
-    router = await DhcpRouter.connect(network.namespace);
-    await router.start({ subnet: stockSubnet, leaseSeconds: 3600 });
-    client = await network.add(await stockTree("trixie", clientPackages));
-    await client.ok(`apt-get install -y --no-install-recommends ${clientPackages.join(" ")}`);
-  }, timeout);
-  afterAll(async () => {
-    await pc?.[Symbol.asyncDispose]();
-    await router?.remove();
-    await removeNetwork();
-  }, timeout);
-
-  /** Waits for the end of the installation, and starts the PC without the stick. Returns the PC's address. */
-  async function switchOn(installer: UefiMachine): Promise<string> {
-    name = /microceph-\w+/.exec((await installer.sees(" is installed")).slice(-40))?.[0] ?? "";
-    await installer.powersOff();
-    pc = await UefiMachine.start(machine.directory, [nvme], { lan: network.namespace });
-    await client.until(
-      `getent ahostsv4 ${name}.local && timeout 5 bash -c ': </dev/tcp/${name}.local/7445'`,
-      900,
-    );
-    return (await client.ok(`getent ahostsv4 ${name}.local`)).split(" ")[0] ?? "";
-  }
-
-  const untilClean = () =>
-    others[0].until(
-      "ceph osd stat | grep '3 up' && ! ceph pg stat | grep -E 'degraded|undersized|peering|unknown'",
-      900,
-    );
-
-  /** Submits the dialog until a command succeeds. The emulated PC misses some of the deadlines for real machines. */
-  async function submitPatiently(isDone: string): Promise<void> {
-    const submit = page.dialog.locator("[type=submit]");
-    const attempt = async () => {
-      if ((await others[0].type(isDone)).exitCode === 0) return true;
-      if (await page.dialog.getByRole("alert").isVisible()) await submit.click();
-      return false;
-    };
-    await submit.click();
-    await expect.poll(attempt, { timeout: 2 * tenMinutes, interval: 10_000 }).toBe(true);
-    await page.page.reload();
-  }
-
-  step("form a cluster, whose first account the link on the stick creates", async () => {
     await using installer = await machine.start(machine.stick, nvme);
-    const address = await switchOn(installer);
-    others = [await network.add(tree, "24G"), await network.add(tree, "24G")];
-    await others[0].until(`microceph waitready --timeout 120 && microceph cluster list | grep ${name}`, 900);
-    const browser = await browserIn(network, [`--host-resolver-rules=MAP ${name}.local ${address}`]);
-    web = page = await WebPage.through(browser, await linkOn(machine.stick, name), browserDirectory(network));
-    await page.sees(/The cluster consists of .+, .+, /, page.page, tenMinutes);
-    await others[0].until("ceph mon stat | grep 'quorum 0,1,2' && ceph -s | grep 'standbys: .*, '", 900);
-    await pc?.picture("stick-console");
-    await page.createAdministrator();
-  });
+    await untilInstalled(installer);
+  }, timeout);
 
-  step("get their disks and a share from the browser, and a client stores files", async () => {
-    await page.page.goto(`https://${others[0].address}:7445/`);
-    await page.fill(administrator);
-    await page.button("Sign in").click();
-    await page.sees("Served by");
-    const disks = [`in ${name}`];
-    for (const host of others)
-      disks.push(`${await host.plug(await network.createDisk("16G"))} in ${host.name}`);
-    // The PC's disk comes last, so that no pool waits for its slow OSD alone.
-    for (const [count, disk] of disks.reverse().entries()) {
-      await page.go("Disks");
-      await page.button("Add a disk").first().click();
-      await page.dialog.getByText(disk).click({ timeout: tenMinutes });
-      await submitPatiently(`ceph osd stat | grep ' ${count + 1} up'`);
+  // An emulated machine misses the deadlines of a real one, so the PC's disk runs as a container here.
+  describe("with the PC's disk in a container", () => {
+    let pc: StockMachine;
+    let disk: Disk;
+    let dataPartition: string;
+    let files: OwnerFiles;
+    let firstName: string;
+
+    async function switchOn(): Promise<void> {
+      const [, system = expect.fail(), data = expect.fail()] = planPartitions(80e9);
+      pc = await network.addInstalled(await network.partOf(disk.file, system));
+      dataPartition = await pc.plug(dataPartition ?? (await network.partOf(disk.file, data)));
     }
-    await untilClean();
-    await page.go("Shares");
-    await page.button("New share").first().click();
-    await page.fill({
-      "Share name": "family",
-      "User name": "bob",
-      Password: password,
-      "Repeat the password": password,
+
+    const untilClean = () =>
+      others[0].until(
+        "ceph osd stat | grep '3 up' && ! ceph pg stat | grep -E 'degraded|undersized|peering|unknown'",
+        600,
+      );
+
+    beforeAll(async () => {
+      firstName = name;
+      disk = { ...nvme, file: join(machine.directory, "copy.img") };
+      await run("cp", [nvme.file, disk.file], { deadlineMs: timeout });
+      await connectClient();
+      await switchOn();
+    }, timeout);
+    afterAll(async () => {
+      name = firstName;
+      await removeNetwork();
+    }, timeout);
+
+    step("get an account, their disks and a share from the browser, and a client stores files", async () => {
+      await formCluster(pc.address);
+      await page.createAdministrator();
+      const disks = [`${dataPartition} in ${name}`];
+      for (const host of others)
+        disks.push(`${await host.plug(await network.createDisk("16G"))} in ${host.name}`);
+      for (const one of disks) {
+        await page.go("Disks");
+        await page.button("Add a disk").first().click();
+        await page.dialog.getByText(one).click();
+        await page.submit();
+      }
+      await page.go("Shares");
+      await page.button("New share").first().click();
+      await page.fill({
+        "Share name": "family",
+        "User name": "bob",
+        Password: password,
+        "Repeat the password": password,
+      });
+      await page.submit();
+      await page.sees("smb://microceph.local/family", page.dialog, tenMinutes);
+      files = new OwnerFiles(client, "microceph.local");
+      await files.writeFiles("first");
+      await files.checkFiles();
+      await untilClean();
     });
-    await page.submit();
-    await page.sees("smb://", page.dialog, tenMinutes);
-    await page.closeDialog();
-    await client.until("getent ahostsv4 microceph.local", 300);
-    files = new OwnerFiles(client, "microceph.local");
-    await files.writeFiles("first");
-    await files.checkFiles();
-    await untilClean();
+
+    step("take the reinstalled PC back by browser alone, with the data on its OSD", async () => {
+      const [host] = others;
+      const osd = (await host.ok(`ceph osd ls-tree ${firstName}`)).trim();
+      const identity = () => host.ok(`ceph osd info ${osd} | grep -o '[^ ]*$'`);
+      const before = await identity();
+      await page.page.goto(`https://${host.address}:7445/`);
+      await page.fill(administrator);
+      await page.button("Sign in").click();
+      await page.sees("Served by");
+      await pc.halt("shutdown");
+      await using installer = await machine.start(machine.stick, disk);
+      await installer.answers("Reinstall MicroCeph Mesh", "\u000e");
+      await installer.answers("Type the number", "1");
+      await installer.answers("type: erase", "erase");
+      await installer.answers("type: erase cluster state", "erase cluster state");
+      await untilInstalled(installer);
+      await switchOn();
+      await pc.until("microceph console </dev/null | grep '#setup='");
+
+      await page.page.goto((await linkOn(machine.stick, name)).replace(`${name}.local`, pc.address));
+      await page.page.getByRole("button", { name: /^Join / }).click();
+      const words = await page.page.locator("code").innerText();
+      await page.page.goto(`https://${host.address}:7445/`);
+      await page.button(`Approve ${name}`).click();
+      await page.sees(words, page.dialog);
+      await page.submit();
+      await page.sees(`${firstName} was reinstalled as ${name}`, page.page, tenMinutes);
+      await page.button("Take back").click();
+      await page.submit();
+      await untilClean();
+      expect(await identity()).toBe(before);
+      // Clients read from the primary copy.
+      await host.ok(
+        `for other in $(ceph osd ls | grep -vx ${osd}); do ceph osd primary-affinity $other 0; done`,
+      );
+      await files.checkFiles();
+    });
   });
 
-  step("take the reinstalled PC back by browser alone, with the data on its OSD", async () => {
-    const [host, former] = [others[0], name];
-    const osd = (await host.ok(`ceph osd ls-tree ${former}`)).trim();
-    const identity = () => host.ok(`ceph osd info ${osd} | grep -o '[^ ]*$'`);
-    const before = await identity();
-    await pc?.[Symbol.asyncDispose]();
-    await using installer = await machine.start(machine.stick, nvme);
-    await installer.answers("Reinstall MicroCeph Mesh", "\u000e");
-    await installer.answers("Type the number", "1");
-    await installer.answers("type: erase", "erase");
-    await installer.answers("type: erase cluster state", "erase cluster state");
-    const address = await switchOn(installer);
+  describe("with the emulated PC", () => {
+    beforeAll(connectClient, timeout);
+    afterAll(removeNetwork, timeout);
 
-    await page.page.goto((await linkOn(machine.stick, name)).replace(`${name}.local`, address));
-    await page.page.getByRole("button", { name: /^Join / }).click();
-    const words = await page.page.locator("code").innerText();
-    await page.page.goto(`https://${host.address}:7445/`);
-    await page.button(`Approve ${name}`).click();
-    await page.sees(words, page.dialog);
-    await page.submit();
-    await page.sees(`${former} was reinstalled as ${name}`, page.page, tenMinutes);
-    await page.button("Take back").click();
-    await submitPatiently(`microceph cluster list | grep -c microceph- | grep -x 1`);
-    await untilClean();
-    expect(await identity()).toBe(before);
-    // Clients read from the primary copy.
-    await host.ok(
-      `for other in $(ceph osd ls | grep -vx ${osd}); do ceph osd primary-affinity $other 0; done`,
-    );
-    await files.checkFiles();
+    step("form a cluster, which the link on the stick reaches by the PC's name", async () => {
+      const router = await DhcpRouter.connect(network.namespace);
+      await using _router = { [Symbol.asyncDispose]: () => router.remove() };
+      await router.start({ subnet: stockSubnet, leaseSeconds: 3600 });
+      await using pc = await UefiMachine.start(machine.directory, [nvme], { lan: network.namespace });
+      await client.until(`timeout 10 bash -c ': </dev/tcp/${name}.local/7445'`, 900);
+      await formCluster((await client.ok(`getent ahostsv4 ${name}.local`)).split(" ")[0] ?? "");
+      await pc.picture("stick-console");
+    });
   });
 });
 

@@ -199,18 +199,34 @@ export class StockNetwork {
    * @param diskSize the size, such as `8G`, of a system disk of its own, which a test can fill
    */
   async add(tree: string, diskSize?: string): Promise<StockMachine> {
-    const number = this.#machines.length + 1;
-    const name = `n${number}`;
-    const namespace = `${this.namespace}-${name}`;
-    const root = join(this.directory, name);
-    const image = diskSize === undefined ? null : `${root}.img`;
-    const machine = new StockMachine(name, `${stockSubnet}.${number}`, root, namespace, image);
-    this.#machines.push(machine);
+    const machine = this.#next((root) => (diskSize === undefined ? null : `${root}.img`));
+    const [name, root] = [machine.name, join(this.directory, machine.name)];
     await run("cp", ["-a", "--reflink=auto", tree, root], slow);
     writeFileSync(join(root, "etc/hostname"), `${name}\n`);
     writeFileSync(join(root, "etc/hosts"), `127.0.0.1 localhost\n127.0.1.1 ${name}\n`);
     writeFileSync(join(root, "etc/resolv.conf"), "");
     if (diskSize !== undefined) await run("mkfs.ext4", ["-q", "-d", root, `${root}.img`, diskSize], slow);
+    return this.#switchOn(machine);
+  }
+
+  /** Boots the next machine from a device with an installed system. */
+  addInstalled(device: string): Promise<StockMachine> {
+    const machine = this.#next(() => device);
+    mkdirSync(join(this.directory, machine.name));
+    return this.#switchOn(machine);
+  }
+
+  #next(imageOf: (root: string) => string | null): StockMachine {
+    const number = this.#machines.length + 1;
+    const [name, address] = [`n${number}`, `${stockSubnet}.${number}`];
+    const root = join(this.directory, name);
+    const machine = new StockMachine(name, address, root, `${this.namespace}-${name}`, imageOf(root));
+    this.#machines.push(machine);
+    return machine;
+  }
+
+  async #switchOn(machine: StockMachine): Promise<StockMachine> {
+    const [name, namespace] = [machine.name, `${this.namespace}-${machine.name}`];
     await run("ip", ["netns", "add", namespace]);
     await ip(this.namespace, `link add ${name} up master br0 type veth peer name lan0 netns ${namespace}`);
     await ip(namespace, `addr add ${machine.address}/24 dev lan0`);
@@ -223,7 +239,16 @@ export class StockNetwork {
   async createDisk(size: string): Promise<string> {
     const file = join(mkdtempSync(join(this.directory, "disk-")), "disk.img");
     await run("truncate", ["--size", size, file]);
-    const disk = `/dev/loop${await attachLoop(file)}`;
+    return this.#hold(`/dev/loop${await attachLoop(file)}`);
+  }
+
+  /** Makes a block device of a part of a disk's image, and returns its path. */
+  async partOf(file: string, { start, bytes }: { start: number; bytes: number }): Promise<string> {
+    const part = ["--offset", `${start}`, "--sizelimit", `${bytes}`];
+    return this.#hold((await run("losetup", ["--find", "--show", "--direct-io=on", ...part, file])).trim());
+  }
+
+  async #hold(disk: string): Promise<string> {
     // The kernel detaches an open device only when its last user closes it, so a killed test leaves no device behind.
     this.#openDisks.push(openSync(disk, "r"));
     await run("losetup", ["--detach", disk]);

@@ -82,7 +82,6 @@ export class UefiMachine implements AsyncDisposable {
       ...(runsCeph ? instructionClockArguments() : acceleratorArguments("tcg")),
       ...["-machine", "q35,smm=on", "-global", "driver=cfi.pflash01,property=secure,value=on", "-m", "3072"],
       ...["-drive", `if=pflash,format=raw,readonly=on,file=${usr}/share/OVMF/OVMF_CODE_4M.ms.fd`],
-      ...(lan ? ["-smp", "2"] : []),
       ...["-drive", `if=pflash,format=raw,file=${variables}`],
       ...["-netdev", `${cable},id=lan`],
       ...["-device", "e1000e,netdev=lan,romfile=", "-device", "qemu-xhci"],
