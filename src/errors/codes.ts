@@ -521,6 +521,14 @@ export const errorCodes = {
     remedy:
       "List the exports with `microceph nfs export list`, and remove each with `microceph nfs export remove PSEUDO-PATH`.",
   },
+  CEPHFS_SESSION_LOST: {
+    http: 503,
+    exit: 3,
+    meaning:
+      "An operation on files lost its CephFS session, for example after a network failure. Ceph may not have stored its last changes.",
+    remedy:
+      "When `microceph status` shows that the file system is available, run the command again. It writes the missing data.",
+  },
   CEPHFS_MOUNT_FAILED: {
     http: 503,
     exit: 3,

@@ -134,5 +134,10 @@ wait "$client"
 ending=$?
 # This exit code means that the client was killed.
 [ "$ending" -ne 137 ] || fail "Ceph did not confirm the last changes"
+# ceph-fuse reports the changes that an eviction has discarded only in its log. close(2) and fsync(2) succeed, it exits
+# with 0, and it opens a new session by itself when its blocklisting has expired.
+if grep -Eq 'I was blocklisted|still has dirty|kick_requests_closed drop req' "$base/log"; then
+  fail "Ceph did not confirm the last changes: the session was evicted"
+fi
 [ -z "$reader" ] || [ "$ending" -eq 0 ] || fail "the snapshot was not read completely: $(last_log_line)"
 exit "$status"

@@ -141,8 +141,8 @@ export async function mountedCommand(
 }
 
 /**
- * Turns the error of a command from `mountedCommand` into CEPHFS_MOUNT_FAILED if mounting failed. Returns any other
- * error unchanged.
+ * Turns the error of a command from `mountedCommand` into CEPHFS_MOUNT_FAILED if mounting failed, or into
+ * CEPHFS_SESSION_LOST if changes may be lost. Returns any other error unchanged.
  */
 export function mountFailure(error: unknown): unknown {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return error;
@@ -150,6 +150,8 @@ export function mountFailure(error: unknown): unknown {
   const pattern = exitCode === mountFailed ? /^cephfs-mount: ([^\n]*)/m : /^(unshare: .*)$/m;
   const reason = pattern.exec(String(stderr))?.[1];
   if (reason === undefined) return error;
+  if (reason.startsWith("Ceph did not confirm"))
+    return new MicrocephError("CEPHFS_SESSION_LOST", reason, { cause: error });
   return new MicrocephError("CEPHFS_MOUNT_FAILED", `could not mount the file system: ${reason}`, {
     cause: error,
   });

@@ -25,6 +25,7 @@ export const codeAdvice: ByCode<Text | ""> = {
   DEADLINE_EXCEEDED: checkAndRetry,
   CEPH_DAEMON_DOWN: checkAndRetry,
   CEPHFS_MOUNT_FAILED: checkAndRetry,
+  CEPHFS_SESSION_LOST: checkAndRetry,
   STOP_REFUSED: checkAndRetry,
   UPGRADE_BLOCKED: checkAndRetry,
   MAINTENANCE_FAILED: checkAndRetry,

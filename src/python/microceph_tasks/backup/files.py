@@ -9,7 +9,7 @@ import random
 import re
 import shutil
 
-from ..ceph.metadata import restore_creation_times
+from ..ceph.metadata import confirm_changes, restore_creation_times
 from ..runner import ProgramFailed, Request, send
 from ..snapshots.names import TEMPORARY_PREFIX as STAGING_PREFIX
 from ..snapshots.names import Naming
@@ -280,6 +280,7 @@ def place(request: Request) -> dict[str, object]:
             # This cannot be a part of `fill`, in whose next run restic would restore the old names again.
             if request["newOwner"] is not None and request["newOwner"]["ownsAll"]:
                 repair_tree(tree, naming, request["newOwner"]["id"])
+            confirm_changes()
             if in_place:
                 directory = move_in_place(tree, request, naming)
             else:

@@ -44,6 +44,7 @@ def restoring_owners(request: Request, target: str) -> Iterator[None]:
         # A change of owner clears these bits.
         if mode & (stat.S_ISUID | stat.S_ISGID):
             os.chmod(short, stat.S_IMODE(mode))
+    cephfs_metadata.confirm_changes()
 
 
 def restored_nodes(request: Request, target: str) -> Iterator[tuple[str, Node]]:

@@ -3,6 +3,7 @@
 import signal
 import sys
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
@@ -43,19 +44,25 @@ def with_cluster(**options: str) -> Decorator:
     return lambda work: partial(task, work)
 
 
-def with_mount(**options: str) -> Decorator:
-    """Mounts only the request's directory `root` of the file system `fs`, so that no symbolic link leads out of it."""
+def with_mount(*, writes: bool = False, **options: str) -> Decorator:
+    """Mounts only the request's directory `root` of the file system `fs`, so that no symbolic link leads out of it.
+
+    A task that `writes` gets a `WritingClient`, and succeeds only if Ceph has stored its changes.
+    """
     # Tasks for images also work where this binding is not installed.
     import cephfs
 
+    from .writing_client import WritingClient
+
     def task(work: Work, request: Request) -> object:
-        client = cephfs.LibCephFS(conffile=request["conf"], auth_id="admin")
+        client = (WritingClient if writes else cephfs.LibCephFS)(conffile=request["conf"], auth_id="admin")
         defaults = {**NO_FILES, "keyring": request["keyring"], "client_metadata": LABEL}
         for option, value in {**defaults, **options, **request.get("options", {})}.items():
             client.conf_set(option, value)
         client.mount(mount_root=request.get("root", "/").encode(), filesystem_name=request["fs"])
         try:
-            return work(client, request)
+            with client.confirming() if writes else nullcontext():
+                return work(client, request)
         finally:
             # Unmounting waits until the metadata server has written the changes to its journal.
             client.shutdown()

@@ -17,7 +17,7 @@ def has_namespace(client: cephfs.LibCephFS, path: str, namespace: bytes) -> bool
         return False
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def set_namespace(client: cephfs.LibCephFS, request: dict[str, Any]) -> bool:
     """A layout applies only to new files, so a directory that has entries is left unchanged."""
     path, namespace = request["path"], request["namespace"].encode()

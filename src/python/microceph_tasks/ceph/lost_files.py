@@ -49,7 +49,7 @@ def find(client: Any, request: Request) -> dict[str, list[str]]:
     return paths
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def rename(client: Any, request: Request) -> object:
     """Gives the links that `find` has listed the suffix, and replaces no other file. Idempotent."""
     planned = Counter(link["inode"] for link in request["links"])

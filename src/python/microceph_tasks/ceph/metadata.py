@@ -11,6 +11,7 @@ open would block other clients' files for a minute.
 from __future__ import annotations
 
 import ctypes
+import fcntl
 import functools
 import json
 import os
@@ -19,7 +20,7 @@ import stat
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from .creation_times import restore_below
 from .libcephfs import MOUNT, STATX, Session, Status
@@ -76,6 +77,12 @@ def restore_creation_times(tree: str, source: str | None = None) -> None:
         request_change(os.stat("."), "creation_times", tree, source)
 
 
+def confirm_changes() -> None:
+    """Raises OSError unless Ceph has stored all changes of the second client, whose end nobody waits for."""
+    if client_process.cache_info().currsize > 0:
+        request_change(os.stat("."), "confirm")
+
+
 @functools.lru_cache(maxsize=None)
 def client_process() -> subprocess.Popen[bytes]:
     """It keeps neither the mount nor the caller's output open."""
@@ -98,6 +105,20 @@ def request_change(status: os.stat_result, *change: object) -> None:
 
 
 class Client(Session):
+    def __init__(self) -> None:
+        super().__init__()
+        self._locked = self.call("open", b"/", os.O_RDONLY | os.O_DIRECTORY, 0)
+        self._lock()
+
+    def _lock(self) -> None:
+        """Fails after an eviction (see writing_client.py)."""
+        with suppress(BlockingIOError):
+            self.call("flock", self._locked, fcntl.LOCK_SH | fcntl.LOCK_NB, ctypes.c_uint64(1))
+
+    def _confirm(self, _directory: ctypes.c_void_p) -> None:
+        self.call("sync_fs")
+        self._lock()
+
     def change(self, number: int, action: str, *arguments: object) -> None:
         with self._inode(number) as inode:
             getattr(self, f"_{action}")(inode, *arguments)

@@ -67,6 +67,7 @@ class Store:
 
     def __enter__(self) -> Store:
         """A run that was killed may have moved a database without its journal, so this run uses the same directory."""
+        self._follows_interruption = self.is_directory(self._staging)
         with suppress(cephfs.ObjectExists):
             self._client.mkdir(self._staging, 0o700)
         self._empty_staging()
@@ -79,6 +80,8 @@ class Store:
         return self
 
     def __exit__(self, *_: object) -> None:
+        # After an eviction, the directory stays as a sign of the interruption.
+        self._client.require_session()
         with suppress(cephfs.ObjectNotFound):
             self._empty_staging()
             self._client.rmdir(self._staging)
@@ -131,6 +134,12 @@ class Store:
         status = status_of(self._client, directory)
         if status is not None and int(status.st_mtime.timestamp()) != int(storable_time(mtime)[0]):
             self._client.lutimes(directory, storable_time(mtime))
+
+    def repair_time(self, path: bytes, mtime: int) -> bool:
+        """When a session ends abruptly, Ceph dates its last files by their data, although their times were stored."""
+        if self._follows_interruption:
+            self._client.lutimes(path, storable_time(mtime))
+        return self._follows_interruption
 
     def set_creation(self, path: bytes, seconds: float) -> None:
         self._client.setattrx(path, *creation(seconds), cephfs.AT_SYMLINK_NOFOLLOW)
@@ -194,6 +203,7 @@ class Store:
             self._client.fsetxattr(staged.descriptor, name, value, 0)
         self._client.futimens(staged.descriptor, storable_time(mtime))
         self._client.fsync(staged.descriptor, 0)
+        self._client.require_session()
 
     def publish(self, staged: Staged, target: bytes, replaces: bool = False) -> None:
         (self._client.rename if replaces else self.rename)(staged.path, target)

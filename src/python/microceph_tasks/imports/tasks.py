@@ -105,16 +105,16 @@ def copy(client: Any, records: Records, lister: Lister, request: dict[str, Any])
         work = Copy(lister, records, store, report, stopped)
         work.run(walk(lister, request))
         name = report.store(store, lister.destination)
-    client.sync_fs()
     return {**work.counts, **report.summary(), "report": name, "replaced": store.replaced}
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def run_task(client: Any, request: dict[str, Any]) -> object:
     # Closing the sessions lets other clients continue at once.
     signal.signal(signal.SIGTERM, lambda *_: stopped.set())
     # The records need a mount of their own, because no symbolic link may lead out of the share's directory.
-    with_parent = admin.with_mount()(lambda parent, _: run_mounted(client, Records(parent, request["id"]), request))
+    mount = admin.with_mount(writes=True)
+    with_parent = mount(lambda parent, _: run_mounted(client, Records(parent, request["id"]), request))
     return with_parent({**request, "root": os.path.dirname(request["root"])})
 
 

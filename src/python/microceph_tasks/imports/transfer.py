@@ -165,6 +165,9 @@ class Transfer:
         """Records that the share's file equals the source's file, so that no later run has to compare them."""
         target, last, stored, _ = file.past
         assert stored is not None
+        own_time = last.mtime if last is not None and last.sha256 == sha256 and not last.is_shared else None
+        if own_time is not None and own_time != stored.mtime and self._store.repair_time(target, own_time):
+            stored = stored._replace(mtime=own_time)
         receipt, attributes = self._with_fork(file, sha256)
         streams = self.streams.update(file.path, target, attributes, "" if last is None else last.streams)
         receipt = receipt._replace(mtime=stored.mtime, streams=streams, is_shared=last is None or last.is_shared)

@@ -60,7 +60,7 @@ def update_links(client: Any, directory: bytes, hidden: str) -> None:
                 client.symlink(target, directory + b"/" + label)
 
 
-@admin.with_mount(client_mount_timeout="10")
+@admin.with_mount(writes=True, client_mount_timeout="10")
 def update_directories(client: Any, request: dict[str, Any]) -> None:
     for directory in request["directories"]:
         update_links(client, directory.encode(), request["hidden"])

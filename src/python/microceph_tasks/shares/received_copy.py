@@ -46,7 +46,7 @@ def pause(client: Any, path: str) -> None:
         client.lsetxattr(top, POOL, inherited_pool(client, top), 0)
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def work(client: Any, request: dict[str, Any]) -> object:
     actions: dict[str, Any] = {"site": sending_site, "pause": pause}
     return actions[request["action"]](client, request["path"])

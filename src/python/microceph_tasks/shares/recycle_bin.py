@@ -115,7 +115,7 @@ def expire(client: Any, directory: bytes, sweep: Sweep, arrived: float = 0) -> i
     return remaining
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def run_on_bin(client: Any, request: dict[str, Any]) -> int | None:
     """Returns the size of what is left, or None if the bin was to be emptied and had no entries.
 

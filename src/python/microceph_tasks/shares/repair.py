@@ -80,7 +80,7 @@ class Repair:
         return True
 
 
-@admin.with_mount()
+@admin.with_mount(writes=True)
 def repair(client: Any, request: dict[str, Any]) -> dict[str, int]:
     work = Repair(client, request)
     # The first mark applies if the repair fails, and the second to the snapshots that are taken meanwhile.

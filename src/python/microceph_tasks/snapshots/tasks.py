@@ -13,7 +13,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any
 
-from ..ceph.metadata import restore_creation_times
+from ..ceph.metadata import confirm_changes, restore_creation_times
 from ..runner import Refusal, answer, send
 from .conversion import Conversion
 from .copy import TreeCopy, rename
@@ -407,6 +407,7 @@ def run(request: dict[str, Any]) -> object:
     os.umask(0)
     try:
         result = getattr(Tasks(os.open(".", os.O_RDONLY), request), request["action"])()
+        confirm_changes()
         return answer(result) if request["action"] in ("snapshots", "browse", "inspect") else result
     except OSError as error:
         raise Refusal("PROGRAM_FAILED", f"the file system reported an error: {error}") from error

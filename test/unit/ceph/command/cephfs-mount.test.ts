@@ -30,6 +30,7 @@ describe.skipIf(!canMount).each([
     execFileSync("sh", ["-ec", layout], { cwd: base });
     const fuse = `#!/bin/sh
       mount -n --bind ${base}/ceph ${base}/mount/root
+      echo "$LOG_LINE" >&2
       while mountpoint -q ${base}/mount/root; do sleep 0.05; done`;
     writeFileSync(join(base, "bin/ceph-fuse"), fuse, { mode: 0o755 });
     // `sync --file-system` would flush the disk of the whole machine. The snap may not run `timeout`.
@@ -52,6 +53,11 @@ describe.skipIf(!canMount).each([
     const reader = join(base, "reader.sh");
     writeFileSync(reader, `ceph-fuse; exit ${code}`);
     expect(list(".snap/a b/live", { MICROCEPH_SNAPSHOT_READER: reader })).toMatchObject({ status });
+  });
+
+  it.skipIf("MICROCEPH_KERNEL_MOUNT" in client)("fails if ceph-fuse has logged an eviction", () => {
+    const result = list(".", { LOG_LINE: "-1 client.4305 I was blocklisted at osd epoch 31" });
+    expect(result).toMatchObject({ status: 125, stderr: expect.stringContaining("Ceph did not confirm") });
   });
 
   it.each(["last", "first/live", "inside"])("refuses the symbolic link in %s", (directory) => {

@@ -170,6 +170,8 @@ export function resticFailure(
   { url, localDirectory }: { readonly url: string; readonly localDirectory: string },
   complaints: readonly string[],
 ): unknown {
+  // restic's complaints then concern the mount, but can read like a refusal by the target.
+  if (isMicrocephError(error, "CEPHFS_SESSION_LOST")) return error;
   const details = complaints.join(" | ");
   const own = complaints.filter((text) => !isAboutSource(text) && !isRateLimit(url, text));
   const local = own.find((text) => text.includes(localDirectory) && (full.test(text) || readOnly.test(text)));

@@ -20,9 +20,9 @@ class OSError(Error):
 
 ERRORS = {
     number: type(errno.errorcode[number], (OSError,), {})
-    for number in (errno.ENOENT, errno.EEXIST, errno.ENODATA, errno.ENOTDIR, errno.ENOTEMPTY)
+    for number in (errno.ENOENT, errno.EEXIST, errno.ENODATA, errno.ENOTDIR, errno.ENOTEMPTY, errno.EAGAIN)
 }
-ObjectNotFound, ObjectExists, NoData, NotDirectory, ObjectNotEmpty = ERRORS.values()
+ObjectNotFound, ObjectExists, NoData, NotDirectory, ObjectNotEmpty, WouldBlock = ERRORS.values()
 AT_SYMLINK_NOFOLLOW, CEPH_SETATTR_BTIME = 0x100, 512
 
 
@@ -48,7 +48,7 @@ CALLS: dict[str, Callable[..., Any]] = {
     "setattrx": lambda path, status, *_: os.setxattr(path, "user.created", b"%d" % status["btime"].timestamp()),
     **dict.fromkeys(("setxattr", "lsetxattr", "fsetxattr"), setxattr),
     **dict.fromkeys(("lutimes", "futimens"), os.utime),
-    **dict.fromkeys(("fsync", "sync_fs", "umask", "conf_set", "shutdown"), lambda *_: None),
+    **dict.fromkeys(("fsync", "sync_fs", "flock", "umask", "conf_set", "shutdown"), lambda *_: None),
 }
 
 
