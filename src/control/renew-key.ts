@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
 import { isRefusal } from "#ceph/command/arguments.ts";
@@ -44,16 +44,31 @@ export async function authKey(
   return (await authEntry(ceph, entity, call)).key;
 }
 
+/** Identifies a key without revealing it. */
+export const keyDigest = (key: string): string => hash("sha256", key);
+
+/** A job's durable record of the keys that it replaces. */
+export interface FormerKeys {
+  /** The digest of each entity's key before the job changed it. */
+  readonly digests: Readonly<Record<string, string>>;
+  remember(digests: Record<string, string>): void;
+}
+
 /**
- * Replaces a key once with one of the preferred type, also if a reply is lost. The capabilities are kept.
+ * Replaces a key once with one of the preferred type, also if a reply is lost. With `formerKeys`, that also holds after
+ * a crash. The capabilities are kept.
  * @returns the key
  */
 export async function renewEntity(
   ceph: CephCommands,
   entity: string,
   call: CallOptions & { readonly timeoutMs?: number },
+  formerKeys?: FormerKeys,
 ): Promise<string> {
   const former = await untilAnswered(() => authEntry(ceph, entity, call), call);
+  const digest = keyDigest(former.key);
+  if ((formerKeys?.digests[entity] ?? digest) !== digest) return former.key;
+  formerKeys?.remember({ ...formerKeys.digests, [entity]: digest });
   const replace = async (): Promise<string> => {
     try {
       await ceph.run(["auth", "rotate", entity], call);
@@ -76,9 +91,13 @@ export async function renewEntity(
  * Replaces the `client.bootstrap-*` keys, because whoever knows them can create keys for daemons. The new keys are not
  * distributed, because no daemon needs them.
  */
-export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions): Promise<void> {
+export async function renewBootstrapKeys(
+  ceph: CephCommands,
+  call: CallOptions,
+  formerKeys?: FormerKeys,
+): Promise<void> {
   for (const { entity } of await keyHolders(ceph, call)) {
-    if (isBootstrapKey(entity)) await renewEntity(ceph, entity, call);
+    if (isBootstrapKey(entity)) await renewEntity(ceph, entity, call, formerKeys);
   }
 }
 
@@ -87,12 +106,18 @@ export async function renewBootstrapKeys(ceph: CephCommands, call: CallOptions):
  * daemon. The call retries for as long as the monitors do not answer. It must not give up, because the monitors may
  * already have replaced the key, and the daemon could not reconnect with its old key. Throws NOT_FOUND.
  */
-export async function renewKey(node: CephNode, daemon: string | OsdId, signal: AbortSignal): Promise<void> {
+export async function renewKey(
+  node: CephNode,
+  daemon: string | OsdId,
+  signal: AbortSignal,
+  formerKeys?: FormerKeys,
+): Promise<void> {
   const entity = await localEntity(node, daemon);
   const forever = Number.POSITIVE_INFINITY;
   const wait = { deadlineMs: forever, intervalMs: 1_000, signal };
   const ceph = await waitUntil("access to Ceph", async () => node.commands ?? undefined, wait);
-  const key = await renewEntity(ceph, entity, { deadlineMs: callTimeoutMs, signal, timeoutMs: forever });
+  const call = { deadlineMs: callTimeoutMs, signal, timeoutMs: forever };
+  const key = await renewEntity(ceph, entity, call, formerKeys);
   await storeKey(node, daemon, { entity, key });
 }
 

@@ -157,3 +157,44 @@ labSuite("the revocation of a stolen member", () => {
     expect(await entities()).not.toContain(entity);
   });
 });
+
+labSuite("a rotation that is killed after each restart", () => {
+  let lab: Lab;
+  afterAll(() => lab?.down());
+
+  it("restarts each daemon once", async () => {
+    lab = await Lab.up("killed-rotation", { nodes: 1 });
+    const cluster = new LabCluster(lab);
+    await cluster.run("n1", "cluster", "bootstrap");
+    await cluster.run("n1", "disk", "add", "loop,1G,1");
+    await cluster.run("n1", "fs", "create", "home");
+    const pids = (): Map<string, number> => new Map(cluster.daemons("n1"));
+    const seen = pids();
+    const restarted: string[] = [];
+    const keys = async (): Promise<string[]> =>
+      Promise.all(
+        restarted
+          .filter((name) => !name.startsWith("mon"))
+          .map((name) => cluster.ceph("n1", "auth", "get-key", name)),
+      );
+    const firstKeys: string[] = [];
+    const rotation = cluster.cli("n1", "cluster", "rotate-keys", "--force").catch(String);
+    while (!restarted.includes("mon.n1")) {
+      const next = () => [...pids()].find(([name, pid]) => seen.get(name) !== pid);
+      await expect.poll(next, { timeout: 180_000, interval: 50 }).toBeDefined();
+      const [name = "", pid = 0] = next() ?? [];
+      await lab.kill("n1", "daemon");
+      expect(restarted).not.toContain(name);
+      seen.set(name, pid);
+      restarted.push(name);
+      if (name !== "mon.n1") firstKeys.push(await cluster.ceph("n1", "auth", "get-key", name));
+      await lab.start("n1");
+    }
+    await rotation;
+    const job = async () =>
+      ((await lab.get("n1", "/1.0/jobs")) as Job[]).find(({ kind }) => kind === "cluster.rotate-keys");
+    await expect.poll(job, { timeout: 180_000, interval: 1_000 }).toMatchObject({ state: "success" });
+    expect(restarted.toSorted()).toEqual(["mds.n1", "mgr.n1", "mon.n1"]);
+    expect([pids(), await keys()]).toEqual([seen, firstKeys]);
+  }, 900_000);
+});

@@ -159,6 +159,7 @@ const keptNames = {
     "ceph/ingress-ranks",
     "ceph/ingress-s3",
     "ceph/mon-address",
+    "ceph/mon-before-rekey",
     "ceph/mon-decision",
     "ceph/networks",
     "ceph/rebuilt",

@@ -126,7 +126,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     "local",
     `ceph/bound ceph/conf-stale ceph/former-monmap ceph/ingress-addresses ceph/ingress-backends
     ceph/ingress-certificate ceph/ingress-ranks ceph/ingress-s3 ceph/mon-address ceph/mon-decision
-    ceph/mon-store-decision ceph/narrowed/ ceph/networks ceph/rebuilt ceph/records-lost ceph/rekey
+    ceph/mon-before-rekey ceph/mon-store-decision ceph/narrowed/ ceph/networks ceph/rebuilt ceph/records-lost ceph/rekey
     ceph/restarts-for-keys ceph/rgw-relay ceph/rgw-relay-token
     control/conf-inputs.ts:key control/services/deployment-record.ts:this.#key`,
   ),

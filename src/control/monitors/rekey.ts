@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { isRefusal, isUnanswered } from "#ceph/command/arguments.ts";
 import { adminCapabilities, keyOf, monCapabilities, renderKeyring } from "#ceph/config/keyring.ts";
-import { unitName } from "#ceph/daemons/deps.ts";
+import { daemonPid, unitName } from "#ceph/daemons/deps.ts";
 import { storeFsid } from "#ceph/daemons/mon/mon.ts";
 import { lacksMajorityAfterMove } from "#ceph/plan/moves.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
@@ -18,6 +18,7 @@ import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";
 import type { ExecutorDeps, ExecutorTools } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
+import { keyDigest } from "../renew-key.ts";
 import type { RebuildDeps } from "./rebuild.ts";
 
 const authTimeoutMs = 15_000;
@@ -105,6 +106,10 @@ async function changeAdminKey(
   }
 }
 
+/** The monitor's process at the time when the key with this digest had been written to its keyring. */
+const staleMonitor = z.object({ key: z.string(), pid: z.number().nullable() });
+const staleMonitorKey = "ceph/mon-before-rekey";
+
 /** The step of a monitor's host: writes the new key to the monitor's keyring, and restarts the monitor. */
 export function rekeyStep(node: CephNode): Step {
   const { deps, handle } = node;
@@ -123,8 +128,11 @@ export function rekeyStep(node: CephNode): Step {
           renderKeyring([{ entity: "mon.", key: monKey, capabilities: monCapabilities }]),
         );
       }
-      // The monitor restarts even if the key was already written, because microcephd may have been killed before the
-      // restart.
+      // microcephd may have been killed before or after the restart. Only a process that started later has the key.
+      const [pid, key] = [await daemonPid(deps, "mon", handle), keyDigest(monKey)];
+      const before = staleMonitor.safeParse(deps.memory.get(staleMonitorKey)).data;
+      if (before?.key === key && pid !== null && pid !== before.pid) return null;
+      deps.memory.put(staleMonitorKey, { key, pid });
       await deps.runner.restart(unitName("mon", handle));
       return null;
     });

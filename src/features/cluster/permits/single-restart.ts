@@ -2,8 +2,9 @@ import { z } from "zod";
 import { unitName } from "#ceph/daemons/deps.ts";
 import { monState } from "#ceph/daemons/mon/mon.ts";
 import { osdState } from "#ceph/daemons/osd/osd.ts";
+import { renewKey } from "#control/renew-key.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { osdId } from "#ids/ids.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 import type { MemberWork, Remembers } from "#node/define-job.ts";
 import { catchUpWithLeader, electionWaitMs } from "#node/member/ask-leader.ts";
 import { hungOsds } from "#node/member/facts/hung-osds.ts";
@@ -25,22 +26,44 @@ const hungAfterMs = 30_000;
 /** An OSD counts as stuck only after this many checks, even if Ceph answers slowly. */
 const stuckSamples = 10;
 
-/** The daemon's process when the job began. */
-export const restartMemory = z.object({ pid: z.number().nullable() });
+export const restartMemory = z.object({
+  /** The daemon's process when the job began, or when the job had stored the daemon's new key. */
+  pid: z.number().nullable(),
+  /** The digests of `FormerKeys`. */
+  formerKeys: z.record(z.string(), z.string()).optional(),
+  /** Once this is true, every process except `pid` has read the new key. */
+  isKeyStored: z.boolean().optional(),
+});
+export type RestartWork = MemberWork & Remembers<z.infer<typeof restartMemory>, unknown>;
 
 const unitOf = (scope: Daemon): string => unitName(scope.kind, scope.kind === "osd" ? scope.osd : scope.name);
 
-async function pidOf(cluster: MemberContext, scope: Daemon): Promise<number | null> {
-  return (await runnerOf(cluster).status(unitOf(scope)))?.pid ?? null;
+async function pidOf(cluster: MemberContext, unit: string): Promise<number | null> {
+  return (await runnerOf(cluster).status(unit))?.pid ?? null;
 }
 
 /** Whether a resumed job finds a new process. That process may still be starting, and must not be stopped again. */
-export async function wasRestarted(
-  { cluster, memory }: MemberWork & Remembers<z.infer<typeof restartMemory>, unknown>,
-  scope: Daemon,
-): Promise<boolean> {
+export async function wasRestarted({ cluster, memory }: RestartWork, scope: Daemon): Promise<boolean> {
   const before = restartMemory.safeParse(memory).data;
-  return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, scope));
+  return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, unitOf(scope)));
+}
+
+/** Whether a resumed job finds a process that has read the key which `replaceKeyOnce` has stored. */
+export async function runsWithNewKey({ cluster, memory }: RestartWork, unit: string): Promise<boolean> {
+  const before = restartMemory.safeParse(memory).data;
+  return before?.isKeyStored === true && ![before.pid, null].includes(await pidOf(cluster, unit));
+}
+
+/** Replaces the key of one of this node's daemons, unless an earlier run of the job has. The caller restarts `unit`. */
+export async function replaceKeyOnce(work: RestartWork, daemon: string | OsdId, unit: string): Promise<void> {
+  const { cluster, signal } = work;
+  const before = restartMemory.safeParse(work.memory).data;
+  if (before?.isKeyStored) return;
+  await renewKey(cluster.deps.cephNode, daemon, signal, {
+    digests: before?.formerKeys ?? {},
+    remember: (formerKeys) => work.remember({ pid: null, formerKeys }),
+  });
+  work.remember({ pid: await pidOf(cluster, unit), isKeyStored: true });
 }
 
 /**
@@ -48,12 +71,12 @@ export async function wasRestarted(
  * none. Returns the permit, which the job confirms right before the stop. Throws STOP_REFUSED, CANCELLED.
  */
 export async function permitRestart(
-  work: MemberWork & Remembers<z.infer<typeof restartMemory>, unknown>,
+  work: RestartWork,
   scope: Daemon,
   { holder, force }: SingleRestartRequest,
 ): Promise<Permit | undefined> {
   const { cluster, signal } = work;
-  work.remember({ pid: await pidOf(cluster, scope) });
+  work.remember({ ...restartMemory.safeParse(work.memory).data, pid: await pidOf(cluster, unitOf(scope)) });
   if (force) return undefined;
   const purpose = `the restart of ${unitOf(scope)}`;
   // The caller's check says nothing once this job has been interrupted.

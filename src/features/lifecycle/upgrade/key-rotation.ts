@@ -5,7 +5,7 @@ import { ciphersOf, keyHolders, setCiphers } from "#ceph/command/ciphers.ts";
 import { isBootstrapKey, newerKind, sharedKeys } from "#ceph/plan/key-renewal.ts";
 import { keysHeldBack, withoutNewerKeys } from "#ceph/plan/rolling.ts";
 import { placeholderPeerId, renewSetting } from "#control/monitors/rekey.ts";
-import { renewBootstrapKeys, renewEntity } from "#control/renew-key.ts";
+import { type FormerKeys, renewBootstrapKeys, renewEntity } from "#control/renew-key.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { checkUnused, connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
 import { wasOlderCipherChosen } from "#features/cluster/config/older-keys.ts";
@@ -39,6 +39,8 @@ const memorySchema = z.object({
   checked: z.boolean().default(false),
   /** The revoked members that had been removed before the first key was replaced. */
   revoked: z.array(z.string()).default([]),
+  /** The digests of `FormerKeys`, for the keys that no daemon uses. */
+  formerKeys: z.record(z.string(), z.string()).default({}),
 });
 
 /** The job of `cluster rotate-keys`, which `cluster remove --revoke` also starts. A resumed job skips finished keys. */
@@ -59,6 +61,7 @@ export const rotationJob = defineJob({
       warnings: [],
       checked: false,
       revoked: unrotatedFor(cluster),
+      formerKeys: {},
     };
     const { done, warnings } = memory;
     tools.remember(memory);
@@ -123,13 +126,20 @@ export const rotationJob = defineJob({
       memory.checked = true;
       tools.remember(memory);
     }
-    await renewBootstrapKeys(ceph, call);
+    const formerKeys: FormerKeys = {
+      digests: memory.formerKeys,
+      remember: (digests) => {
+        Object.assign(memory.formerKeys, digests);
+        tools.remember(memory);
+      },
+    };
+    await renewBootstrapKeys(ceph, call, formerKeys);
     const present = (await keyHolders(ceph, call)).map(({ entity }) => entity);
     const skipped = remaining().flatMap(({ entity }) => (present.includes(entity) ? [entity] : []));
     const isUrgent = isRevocation || memory.revoked.length > 0;
     const mountKeys = await renewMountKeys(
       present,
-      { mayDisconnect: mayDisconnect || isUrgent, warnings },
+      { mayDisconnect: mayDisconnect || isUrgent, warnings, formerKeys },
       tools,
     );
     for (const permit of permits) await permit?.confirm(signal);
@@ -178,7 +188,11 @@ async function preferNewerKeys({ ceph, cluster, signal }: CephWork, warnings: st
  */
 async function renewMountKeys(
   entities: readonly string[],
-  { mayDisconnect, warnings }: { readonly mayDisconnect: boolean; readonly warnings: string[] },
+  {
+    mayDisconnect,
+    warnings,
+    formerKeys,
+  }: { readonly mayDisconnect: boolean; readonly warnings: string[]; readonly formerKeys: FormerKeys },
   { ceph, cluster, signal }: CephWork,
 ): Promise<string[]> {
   const keys = entities.filter(isMountKey);
@@ -193,7 +207,7 @@ async function renewMountKeys(
     }
     if (use !== null)
       warnings.push(`${use} The key was replaced, so cancel the backup or restore and start it again.`);
-    await renewEntity(ceph, entity, { deadlineMs: callMs, signal });
+    await renewEntity(ceph, entity, { deadlineMs: callMs, signal }, formerKeys);
     renewed.push(entity);
   }
   return renewed;

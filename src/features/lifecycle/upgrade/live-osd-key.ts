@@ -2,9 +2,10 @@ import { z } from "zod";
 import { askAdminSocket } from "#ceph/command/admin-socket.ts";
 import { daemonPid } from "#ceph/daemons/deps.ts";
 import { controlOsd } from "#ceph/daemons/osd/osd-control.ts";
-import { authKey, renewKey } from "#control/renew-key.ts";
+import { authKey } from "#control/renew-key.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { mayStopOsd } from "#features/cluster/permits/facts.ts";
+import { replaceKeyOnce, restartMemory, runsWithNewKey } from "#features/cluster/permits/single-restart.ts";
 import { osdId } from "#ids/ids.ts";
 import { begunMemory, defineJob } from "#node/define-job.ts";
 import { commandsOf } from "#node/runtime-of.ts";
@@ -20,19 +21,18 @@ const liveCommand = "rotate-key";
 
 /**
  * Replaces the key of an OSD on this node without restarting the OSD. No replica becomes unavailable, so this is safe
- * while data is degraded. A resumed job replaces the key again.
+ * while data is degraded.
  */
 export const liveOsdKeyJob = defineJob({
   kind: "disk.rekey-live",
   topic: null,
   request: z.object({ osd: z.int().min(0) }),
   result: upgradeEndpoints.rekeyOsdLive.result,
-  memory: begunMemory,
+  memory: z.union([restartMemory, begunMemory]),
   needs: "member",
   run: async (request, tools) => {
     const { cluster, signal } = tools;
-    const { cephNode } = cluster.deps;
-    const { deps } = cephNode;
+    const { deps } = cluster.deps.cephNode;
     const osd = osdId(request.osd);
     const entity = `osd.${osd}`;
     const isRunning = async (): Promise<boolean> => (await daemonPid(deps, "osd", osd)) !== null;
@@ -45,9 +45,9 @@ export const liveOsdKeyJob = defineJob({
       signal.throwIfAborted();
       if (!z.object({ [liveCommand]: z.string() }).safeParse(help).success) return { replaced: false };
     }
-    tools.remember({ begun: true });
+    if (await runsWithNewKey(tools, entity)) return { replaced: true };
     tools.report(10, `replacing the key of ${entity}`);
-    await renewKey(cephNode, osd, signal);
+    await replaceKeyOnce(tools, osd, entity);
 
     const deliver = async (): Promise<true | undefined> => {
       // A stopped OSD reads the key from its directory when it starts.

@@ -2,19 +2,27 @@ import { z } from "zod";
 import type { ReplyOf } from "#api/contract/endpoint.ts";
 import { unitName } from "#ceph/daemons/deps.ts";
 import { waitMonInQuorum } from "#ceph/daemons/mon/mon.ts";
-import { renewKey } from "#control/renew-key.ts";
 import { followingKinds } from "#control/services/follow-virtual-ip.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { singleRestartRequest } from "#features/cluster/permits/contract.ts";
-import { permitRestart, restartMemory, wasRestarted } from "#features/cluster/permits/single-restart.ts";
+import {
+  permitRestart,
+  replaceKeyOnce,
+  restartMemory,
+  runsWithNewKey,
+  wasRestarted,
+} from "#features/cluster/permits/single-restart.ts";
 import { untilServicesAnswer } from "#features/cluster/services/answers.ts";
 import { passVirtualIp } from "#features/cluster/services/planned-moves.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob, type MemberWork } from "#node/define-job.ts";
 import { virtualIpHolders } from "#node/services/placed-report.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { restartParams, upgradeEndpoints } from "./contract.ts";
 
 const quorumTimeoutMs = 120_000;
+/** A gateway may wait three minutes for its metadata server before it starts. */
+const startTimeoutMs = 240_000;
 const jobRequest = restartParams.extend({ ...singleRestartRequest.shape, rekey: z.boolean().default(false) });
 
 /** Throws NOT_FOUND if this node has no such daemon. */
@@ -41,25 +49,33 @@ export const restartServiceJob = defineJob({
     const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { handle, deps } = cephNode;
+    const unit = unitName(service, handle);
     const monitor = { kind: "mon", name: handle } as const;
     const stopsMonitor = service === "mon" && !(await wasRestarted(tools, monitor));
     const permit = stopsMonitor ? await permitRestart(tools, monitor, permission) : undefined;
-    tools.report(10, `restarting ${unitName(service, handle)}`);
+    tools.report(10, `restarting ${unit}`);
     if (service === "mon") {
       await cephNode.inOrder(async () => {
         await permit?.confirm(signal);
-        const unit = unitName(service, handle);
         if (stopsMonitor)
           await tools.daemon.cephRuntime.withCorrectedVersion(unit, () => deps.runner.restart(unit));
         await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
       });
     } else {
-      // The former key is invalid from here on. If the job is killed now, its next run replaces the key again.
-      if (rekey) await renewKey(cephNode, service, signal);
       const daemon = cephNode.daemons.of(cephNode.kinds.daemon(service));
-      await withVirtualIpPassed(service, tools, () =>
-        daemon.restart({ report: (text) => tools.report(50, text), signal, isPlanned: !rekey }),
-      );
+      if (await runsWithNewKey(tools, unit)) {
+        const answers = async (): Promise<true | undefined> => !(await daemon.probe?.(signal)) || undefined;
+        await waitUntil(`${unit} to answer`, answers, {
+          deadlineMs: startTimeoutMs,
+          intervalMs: 500,
+          signal,
+        });
+      } else {
+        if (rekey) await replaceKeyOnce(tools, service, unit);
+        await withVirtualIpPassed(service, tools, () =>
+          daemon.restart({ report: (text) => tools.report(50, text), signal, isPlanned: !rekey }),
+        );
+      }
     }
     await cluster.reconcilers.settleFacts();
     return { service };

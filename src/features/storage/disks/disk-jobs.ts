@@ -12,16 +12,22 @@ import { systemRoots } from "#ceph/disks/inventory.ts";
 import { patternTest } from "#ceph/disks/match/pattern-test.ts";
 import { readTable } from "#ceph/disks/partitions.ts";
 import { groupId, isDamaged } from "#ceph/placement/damage.ts";
-import { renewKey } from "#control/renew-key.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { MemoryReconciler } from "#features/cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "#features/cluster/memory/osd-warning.ts";
 import { type SingleRestartRequest, singleRestartRequest } from "#features/cluster/permits/contract.ts";
-import { permitRestart, restartMemory, wasRestarted } from "#features/cluster/permits/single-restart.ts";
+import {
+  permitRestart,
+  type RestartWork,
+  replaceKeyOnce,
+  restartMemory,
+  runsWithNewKey,
+  wasRestarted,
+} from "#features/cluster/permits/single-restart.ts";
 import { type Loss, recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import { type OsdId, osdId } from "#ids/ids.ts";
 import { untilCephAnswers } from "#node/ceph-wait.ts";
-import { begunMemory, defineJob, type JobKind, type MemberWork } from "#node/define-job.ts";
+import { begunMemory, defineJob, type JobKind } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { RunsCephCommands } from "#node/member/member-roles.ts";
 import { disksOfNewOsd } from "#node/member/osd-disks.ts";
@@ -149,6 +155,8 @@ const controlJob = (
     run: async ({ osd, ...permission }, tools) => {
       if (action === "restart" && (await wasRestarted(tools, { kind: "osd", osd })))
         return controlOsdHere("start", osdId(osd), tools);
+      if (action === "rekey" && (await runsWithNewKey(tools, `osd.${osd}`)))
+        return controlOsdHere("start", osdId(osd), tools);
       if (action === "start") {
         const before = (await reportOsds(tools.cluster.deps.cephNode.deps)).find((one) => one.osd === osd);
         const wasRunning = before?.state === "running" && before.reason === null;
@@ -195,7 +203,7 @@ async function remainsOf(cluster: MemberContext, signal: AbortSignal): Promise<L
 async function controlOsdHere(
   action: keyof typeof osdJobs,
   osd: OsdId,
-  tools: MemberWork,
+  tools: RestartWork,
 ): Promise<OsdResult> {
   const { cluster, daemon } = tools;
   tools.report(10, `osd.${osd}: ${action}`);
@@ -206,9 +214,7 @@ async function controlOsdHere(
     // Two changes of one key at a time would each undo the other's half.
     await daemon.diskTurns.run([`key of osd.${osd}`], () => rotateOsdKey(deps, osd));
   } else if (action === "rekey") {
-    await daemon.diskTurns.run([`key of osd.${osd}`], () =>
-      renewKey(cluster.deps.cephNode, osd, tools.signal),
-    );
+    await daemon.diskTurns.run([`key of osd.${osd}`], () => replaceKeyOnce(tools, osd, `osd.${osd}`));
     // One that was stopped stays so, and has the key for its next start.
     const own = (await listLocalOsds(deps)).find((one) => one.osd === osd);
     if (own?.stopped === false) await controlOsd(deps, osd, "restart", wait);

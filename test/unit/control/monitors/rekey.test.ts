@@ -173,6 +173,7 @@ describe("what the journal says of it", () => {
 describe("a monitor's host", () => {
   let fake: FakeNode;
   let node: CephNode;
+  let pid: number;
   let restarts: string[];
   const self: Handle = handle("n1");
   const access = {
@@ -183,12 +184,14 @@ describe("a monitor's host", () => {
   beforeEach(async () => {
     fake = await fakeNode();
     restarts = [];
+    pid = 1;
     const memory = new Map<string, Json>();
     node = new CephNode(self, {
       kinds: registeredKinds,
       ...fake.deps,
       runner: Object.assign(Object.create(fake.deps.runner), {
         restart: async (unit: string) => void restarts.push(unit),
+        status: async () => ({ pid }),
       }),
       commands: () => ({ reconnect: () => undefined }) as unknown as CephCommands,
       memory: {
@@ -215,7 +218,7 @@ describe("a monitor's host", () => {
   const monKey = async (): Promise<string | undefined> =>
     keyOf(await readFile(join(fake.deps.paths.dataDir("mon", self), "keyring"), "utf8"), "mon.");
 
-  it("has the new key beside its store, and restarts its monitor, also when it has had it already", async () => {
+  it("has the new key beside its store, and restarts its monitor until a new process runs", async () => {
     await node.configure(access);
     const home = fake.deps.paths.dataDir("mon", self);
     await mkdir(join(home, "store.db"), { recursive: true });
@@ -227,6 +230,9 @@ describe("a monitor's host", () => {
     for (const _ of [1, 2]) await obey();
     expect(await monKey()).toBe(keyAt(11));
     expect(restarts).toEqual(["mon.n1", "mon.n1"]);
+    pid = 2;
+    await obey();
+    expect(restarts).toHaveLength(2);
   });
 
   it("that has none only learns how to reach Ceph", async () => {
