@@ -1,22 +1,24 @@
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { answersYes, isPerson } from "./question.ts";
 import { line } from "./render/words.ts";
 import type { Session } from "./session.ts";
 
 /**
- * Asks the person at a terminal before a command discards data a second time. `findWarning` returns null unless the
- * command looks like a repetition. A script is not asked, because it may repeat the command on purpose, for example to
- * reset an image every night. Throws CONSENT_NEEDED.
+ * Sends a request that the daemon refuses if it would discard data a second time. Without `--yes`, a person at a
+ * terminal is then asked, and a script gets the refusal. Throws CONSENT_NEEDED.
  */
-export async function confirmRepetition(
+export async function confirmRepetition<Reply>(
   session: Session,
-  findWarning: () => Promise<string | null>,
-): Promise<void> {
-  if (!isPerson(session)) return;
-  const warning = await findWarning();
-  if (warning === null) return;
-  session.tell(warning, line);
-  if (await answersYes(session.io, "Continue?")) return;
+  yes: boolean | undefined,
+  send: (consent: { readonly repeat?: true }) => Promise<Reply>,
+): Promise<Reply> {
+  try {
+    return await send(yes ? { repeat: true } : {});
+  } catch (error) {
+    if (!isMicrocephError(error, "CONSENT_NEEDED") || !isPerson(session)) throw error;
+    session.tell(error.message, line);
+  }
+  if (await answersYes(session.io, "Continue?")) return send({ repeat: true });
   throw new MicrocephError("CONSENT_NEEDED", "nothing was changed, because the command was not confirmed", {
     hint: "To continue, run the command again and answer yes.",
   });

@@ -561,7 +561,8 @@ export const remedies = {
   },
   resyncImage: {
     ...terminalOnly,
-    command: ({ name }: Named) => sh`microceph replication resync rbd ${name} --yes-i-really-mean-it`,
+    command: ({ name, yes }: Named & { readonly yes?: boolean }) =>
+      sh`microceph replication resync rbd ${name} --yes-i-really-mean-it` + (yes ? " --yes" : ""),
   },
   stopMirroringImage: {
     ...terminalOnly,

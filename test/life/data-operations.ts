@@ -169,7 +169,11 @@ export const dataOperations = {
         const { images } = owner.holdings;
         if (inPlace ? image.snapshots.size > mostSnapshots : images.size >= mostImages) return;
         const to = `copy${owner.history.length}`;
-        const request = { target: `image:${spec}`, snapshot, ...(inPlace ? { in_place: true } : { to }) };
+        const request = {
+          target: `image:${spec}`,
+          snapshot,
+          ...(inPlace ? { in_place: true, repeat: true } : { to }),
+        };
         const restored = await owner.run<Restored>("restoreSnapshot", request, []);
         if (restored === null) return;
         if (inPlace) {

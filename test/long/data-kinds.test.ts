@@ -226,7 +226,7 @@ const snapshotsAndBackups: Operation[] = [
     name: "snapshot restore --in-place, of a deleted directory",
     isConcurrent: true,
     prepare: () => table.data.erase(kindsOf("files")),
-    command: (kind) => `snapshot restore ${snapshotOf(kind)} --in-place`,
+    command: (kind) => `snapshot restore ${snapshotOf(kind)} --in-place --yes`,
     cells: cells({ ...nothing, files: copied() }),
   },
   {

@@ -167,6 +167,7 @@ labSuite("the identity of disks and OSDs", () => {
     const empty = await checksum();
     await sh("rbd bench --io-type write --io-total 16K data/disk");
     await expect(restore("n")).rejects.toThrow();
+    await expect(sh("microceph snapshot restore image:data/disk empty --in-place")).rejects.toThrow("--yes");
     expect(await checksum()).not.toBe(empty);
     expect(await restore("y")).toContain("has already run");
     expect(await checksum()).toBe(empty);

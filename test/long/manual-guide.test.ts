@@ -98,6 +98,8 @@ rootSuite("the owner's guide", "mounts", () => {
   it("gets files back", async () => {
     await typePage("guide/restore.md", {
       "microceph snapshot restore photos before-cleanup --in-place --delete": {
+        // The page has restored the same snapshot before, so a terminal would ask.
+        as: "microceph snapshot restore photos before-cleanup --in-place --delete --yes",
         first: async () => {
           expect(await host.inFiles("photos", "cat restored-*/holiday/beach.jpg")).toBe("sand");
           await smb.write("alice", "photos", "note.txt", "encrypted");

@@ -137,7 +137,7 @@ rootSuite("a share, compared with a local directory", "mounts", () => {
       it("restores a directory in place, and then deletes the newer files", async () => {
         await restore("", "--in-place");
         expect.soft(only(await readTree(access, trial.directory), Object.keys(saved))).toEqual(saved);
-        await restore("", "--in-place", "--delete");
+        await restore("", "--in-place", "--delete", "--yes");
         expect(await readTree(access, trial.directory)).toEqual(saved);
       });
     });

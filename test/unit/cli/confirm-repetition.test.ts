@@ -1,25 +1,30 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 
-test.each([
-  ["up+replaying", true, "", false],
-  ["up+replaying", true, "y", true],
-  ["up+replaying", false, "", true],
-  ["up+error", true, "", true],
-])(
-  "a resync of a copy that is %s (terminal: %s, answer: %j) runs: %s",
-  async (state, isTerminal, answer, runs) => {
+describe.each([
+  ["replication resync rbd images/one --yes-i-really-mean-it", "resyncReplication"],
+  ["snapshot restore photos good --in-place", "restoreSnapshot"],
+] as const)("a repeated `%s`", (command, operation) => {
+  test.each([
+    [true, "", "", false],
+    [true, "y", "", true],
+    [false, "y", "", false],
+    [false, "", " --yes", true],
+  ])("(terminal: %s, answer: %j, option: %j) runs: %s", async (isTerminal, answer, option, runs) => {
     await using api = await runServer();
-    const { replicated } = api.operations;
-    Object.assign(replicated, { images: replicated.images.map((one) => ({ ...one, image: "one", state })) });
+    let hasRun = false;
+    Object.assign(api.operations, {
+      [operation]: async ({ repeat }: { repeat?: boolean }) => {
+        if (!repeat) throw new MicrocephError("CONSENT_NEEDED", "This has already run.");
+        hasRun = true;
+        throw new MicrocephError("NOT_FOUND", "the test ends here");
+      },
+    });
     const io = new TestIo({ stdoutTTY: isTerminal, stderrTTY: isTerminal });
     Object.assign(io, { isInteractive: isTerminal, answers: [answer] });
-    const { code } = await microceph(
-      api.stateDir,
-      "replication resync rbd images/one --yes-i-really-mean-it",
-      io,
-    );
-    expect([code === 0, api.operations.inputOf("resyncReplication") !== undefined]).toEqual([runs, runs]);
-  },
-);
+    await microceph(api.stateDir, command + option, io);
+    expect(hasRun).toBe(runs);
+  });
+});

@@ -280,7 +280,7 @@ export const pageCalls = {
   purgeSnapshots: change(["targets", "confirmed"], { confirm: () => "delete all snapshots" }),
   // `path` is relative to the share, and cannot name a file of the host.
   restoreSnapshot: change(
-    ["target", "snapshot", "path", "in_place", "delete", "discard", "until", "confirmed"],
+    ["target", "snapshot", "path", "in_place", "repeat", "delete", "discard", "until", "confirmed"],
     {
       confirm: ({ target, path, in_place, discard }) =>
         discard

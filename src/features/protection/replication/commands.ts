@@ -180,17 +180,12 @@ export const commands: CliCommand[] = [
   )
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "agree to lose the changes that were written only at this site")
-    .run(async (session, resource, { yesIReallyMeanIt: confirmed }) => {
+    .option("--yes", "copy POOL/IMAGE again although it is being mirrored normally")
+    .run(async (session, resource, { yesIReallyMeanIt: confirmed, yes }) => {
       const { client, print } = session;
-      const { pool, image } = resourceOf(resource);
-      await confirmRepetition(session, async () => {
-        if (!confirmed || image === undefined) return null;
-        const images = (await client.replication({ pool })).flatMap((one) => one.images);
-        return images.some((one) => one.image === image && one.state === "up+replaying")
-          ? `Ceph reports that ${resource} is being mirrored normally. A resync deletes this site's copy, and transfers the whole image again.`
-          : null;
-      });
-      const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
+      const reply = await confirmRepetition(session, yes, (consent) =>
+        client.resyncReplication({ ...resourceOf(resource), confirmed, ...consent }),
+      );
       await print(reply, ({ images }) =>
         images.length === 0
           ? `Every copy in ${resource} is being mirrored normally. To copy an image again anyway, specify POOL/IMAGE.\n`

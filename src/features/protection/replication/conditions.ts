@@ -82,7 +82,7 @@ const kinds: Readonly<Record<MirrorProblem["kind"], ConditionKind<MirrorProblem>
     (one) =>
       say`the Linux client ${one.detail ?? ""} has mapped ${imageOf(one)}, which is only a copy at this site, so its writes are not mirrored and damage the copy`,
     (one) =>
-      say`save the client's new data, and unmap the image. Then, to replace the copy with the image of ${one.site}, ${run("resyncImage", { name: imageOf(one) })}`,
+      say`save the client's new data, and unmap the image. Then, to replace the copy with the image of ${one.site}, ${run("resyncImage", { name: imageOf(one), yes: true })}`,
   ),
   unmirrored: declare(
     "MIRROR_MISSING",

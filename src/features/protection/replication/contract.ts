@@ -249,6 +249,12 @@ export const replicationEndpoints = {
     body: z.strictObject({
       ...resource,
       confirmed: flag("agree to lose the changes that were written only at this site"),
+      repeat: z
+        .boolean()
+        .optional()
+        .describe(
+          "agree to copy the named image again although it is being mirrored normally (default: false)",
+        ),
     }),
     reply: z.object({ images: z.array(z.string()) }),
   },

@@ -256,9 +256,10 @@ function isHealthyCopy(image: SurveyedImage): boolean {
 
 /**
  * Copies images again from the other site; what was written here alone is lost. A request for a whole pool skips the
- * healthy copies. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED, REPLICATION_CONFLICT.
+ * healthy copies. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED, REPLICATION_CONFLICT, CONSENT_NEEDED.
  */
-export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, image, confirmed }, asker) => {
+export const resyncReplication: Handler<"resyncReplication"> = async (request, asker) => {
+  const { pool, image, confirmed, repeat } = request;
   const surveyed = await mirroredPool(asker, pool);
   const copies = surveyed.images.filter(
     ({ image: name, mirroring }) =>
@@ -301,6 +302,14 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
   for (const one of images) {
     // A repeated request must not discard what the first request has transferred so far.
     if (isHealthyCopy(one) && isFirstTransfer(one.mirroring?.local ?? undefined)) continue;
+    // Only a request for a single image includes a healthy copy, so nothing has been changed yet.
+    if (isHealthyCopy(one) && !repeat) {
+      throw new MicrocephError(
+        "CONSENT_NEEDED",
+        `Ceph reports that ${specOf(one)} is being mirrored normally. A resync deletes this site's copy, and transfers the whole image again.`,
+        { hint: "Nothing was changed. To copy the image again, add --yes." },
+      );
+    }
     await here(asker).run("mirror", "image", "resync", specOf(one));
   }
   return { images: specs };

@@ -3,7 +3,6 @@ import { confirmRepetition } from "#cli/confirm-repetition.ts";
 import { confirmOption } from "#cli/option-values.ts";
 import { line } from "#cli/render/words.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
-import { repeatedRestoreWarning } from "./restoring/repeated-restore.ts";
 import { defaultKeep } from "./scheduling/default-keep.ts";
 import { filesText, policyTable, policyText, restoredText, snapshotsText } from "./snapshot-text.ts";
 
@@ -62,17 +61,15 @@ export const commands: CliCommand[] = [
       "--until <time>",
       "required with --discard: keep the files and manual snapshots that are newer than this time, as the refused restore has printed it",
     )
+    .option(
+      "--yes",
+      "repeat a restore in place that has already completed, which undoes the changes since then",
+    )
     .option(confirmOption, "agree to lose the files of --discard, and the newer snapshots that are not held")
     .run(async (session, target, snapshot, path, options) => {
       const { to, inPlace, delete: deletes, discard, until, yesIReallyMeanIt: confirmed } = options;
-      const { client } = session;
-      if (inPlace) {
-        await confirmRepetition(session, async () =>
-          repeatedRestoreWarning({ snapshot, path }, await client.snapshots({ target }), await client.jobs()),
-        );
-      }
-      const { result } = await session.finish(
-        await client.restoreSnapshot({
+      const job = await confirmRepetition(session, options.yes, (consent) =>
+        session.client.restoreSnapshot({
           target,
           snapshot,
           path,
@@ -80,8 +77,10 @@ export const commands: CliCommand[] = [
           in_place: inPlace,
           ...(deletes && { delete: true }),
           ...(discard.length > 0 && { discard, until, confirmed }),
+          ...consent,
         }),
       );
+      const { result } = await session.finish(job);
       await session.printDetails(result, restoredText);
     }),
 

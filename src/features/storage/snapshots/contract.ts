@@ -72,6 +72,10 @@ const restoreRequest = z.strictObject({
     .boolean()
     .optional()
     .describe("with in_place, also delete the files that the snapshot lacks (default: false)"),
+  repeat: z
+    .boolean()
+    .optional()
+    .describe("with in_place, agree to repeat a restore that has already completed (default: false)"),
   discard: z
     .array(filePath)
     .max(1000)

@@ -110,8 +110,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       if (!confirmed || targets.length === 0) refuseUnconfirmedPurge(plan);
       return start(purgeJob, { ...plan, targets: named.map(recordOf), confirmedAt: cluster.deps.now() });
     },
-    restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>
-      join(restoreJob, await planRestore(cluster, request, await writableBytes(daemon, signal, 0), signal)),
+    restoreSnapshot: async (request, { daemon, cluster, signal, join }) => {
+      const jobs = daemon.jobs.list().filter(({ kind }) => kind === restoreJob.kind);
+      const writable = await writableBytes(daemon, signal, 0);
+      return join(restoreJob, await planRestore(cluster, request, jobs, writable, signal));
+    },
     snapshotPolicies: (_, { cluster }) => {
       const { services } = cluster.document.view();
       return policiesOf(services)

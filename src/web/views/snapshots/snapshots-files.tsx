@@ -131,6 +131,8 @@ export function Restore({ target, snapshot, path, isFile = false, preset }: Rest
     target,
     snapshot: snapshot.name,
     in_place: way === "replace",
+    // The user types a confirmation for every restore in place.
+    ...(way === "replace" && { repeat: true }),
     ...(path !== "" && { path }),
     ...(canDelete && deletes && { delete: true }),
     ...(canDelete && discard.length > 0 && { discard, until, confirmed: true }),

@@ -71,7 +71,7 @@ function shares({ round, snapshot }: Scene): Trial[] {
   const [name, renamed] = [`Été Photos ${round}`, `Łódź Album ${round}`];
   const target = name;
   const listed = (has: object): Effect => ({ view: "shares", has });
-  const restore = { target: keptShare, snapshot, path: keptFile, in_place: true };
+  const restore = { target: keptShare, snapshot, path: keptFile, in_place: true, repeat: true };
   return [
     {
       call: "createShare",

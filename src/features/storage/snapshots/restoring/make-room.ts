@@ -109,6 +109,7 @@ export function isRoomConfirmed(
       : snapshotsByTarget([{ target: plan.target, snapshots: room.expendable }]);
   const words = [plan.target, plan.snapshot, ...(plan.path === "" ? [] : [plan.path.replace(/^-/, "./-")])];
   const options = chosen.flatMap(({ folder }) => ["--discard", folder || "."]);
+  if (plan.repeats) options.push("--yes");
   const until = new Date(listedAt(plan)).toISOString();
   throw new MicrocephError(
     "DATA_LOSS_UNCONFIRMED",

@@ -1,37 +1,48 @@
-import type { Job } from "#api/contract/jobs.ts";
-import type { Restored, SnapshotList } from "../contract.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { originOf } from "../names.ts";
+import type { StoredSnapshot } from "../store.ts";
+
+interface Restore {
+  readonly snapshot: string;
+  readonly path: string;
+}
+
+/** A restore in place of the same target, which a job or a hold describes. */
+export interface EarlierRestore extends Restore {
+  readonly safety: string;
+  /** Milliseconds since the epoch. */
+  readonly plannedAt?: number;
+  /** `interrupted`: it has stopped halfway, and nobody has finished it. `failed`: it has no such remains. */
+  readonly state: "complete" | "interrupted" | "failed";
+}
 
 /**
- * Warns if a restore in place may repeat an earlier one. Every restore in place leaves a snapshot, whichever member or
- * version ran it. Such a snapshot is ignored only if a job shows that it belongs to another restore.
+ * Throws CONSENT_NEEDED if a restore in place may repeat a complete one, and so would undo the work since then. Only the
+ * member that ran a restore has its job. Every restore leaves a safety snapshot, so one of unknown origin counts too.
  */
-export function repeatedRestoreWarning(
-  { snapshot, path = "" }: { readonly snapshot: string; readonly path?: string | undefined },
-  { target, snapshots }: Pick<SnapshotList, "target" | "snapshots">,
-  jobs: readonly Pick<Job, "kind" | "result">[],
-): string | null {
-  const plain = (text: string): string =>
-    text
-      .toLowerCase()
-      .split(/[/\\]/)
-      .filter((name) => name !== "" && name !== ".")
-      .join("/");
-  const isSamePath = (restored = ""): boolean =>
-    target.startsWith("image:") || plain(restored) === plain(path);
-  const others = jobs
-    .flatMap(({ kind, result }) =>
-      kind === "snapshot.restore" && result ? [result as Partial<Restored>] : [],
-    )
-    .filter((done) => done.target === target && (done.snapshot !== snapshot || !isSamePath(done.restored_to)))
-    .map((done) => done.safety_snapshot);
-  const takenAt = Date.parse(snapshots.find(({ name }) => name === snapshot)?.created_at ?? "");
-  const earlier = snapshots.find(
-    ({ name, origin, created_at }) =>
-      origin === "restore" &&
-      name !== snapshot &&
-      Date.parse(created_at) >= takenAt &&
-      !others.includes(name),
+export async function refuseRepetition(
+  { snapshot, path, title }: Restore & { readonly title: string },
+  earlier: readonly EarlierRestore[],
+  snapshots: { readonly names: readonly string[]; list(): Promise<readonly StoredSnapshot[]> },
+): Promise<void> {
+  const same = earlier.filter((one) => one.snapshot === snapshot && one.path === path);
+  if (same.some(({ state }) => state === "interrupted")) return;
+  const complete = same.filter(({ state }) => state === "complete");
+  const isUnknown = (name: string): boolean =>
+    originOf(name) === "restore" &&
+    name !== snapshot &&
+    !earlier.some(({ safety }) => name === safety || name.startsWith(`${safety}-resumed-`));
+  if (complete.length === 0 && !snapshots.names.some(isUnknown)) return;
+  // An earlier snapshot may have had the same name.
+  const stored = await snapshots.list();
+  const takenAt = Date.parse(stored.find(({ name }) => name === snapshot)?.createdAt ?? "");
+  const safety =
+    complete.findLast(({ plannedAt = takenAt }) => plannedAt >= takenAt)?.safety ??
+    stored.findLast(({ name, createdAt }) => isUnknown(name) && Date.parse(createdAt) >= takenAt)?.name;
+  if (safety === undefined) return;
+  throw new MicrocephError(
+    "CONSENT_NEEDED",
+    `A restore in place of ${title} has already run, and took the snapshot ${safety}. Restoring ${snapshot} now also undoes the changes that were made since then.`,
+    { hint: "Nothing was changed. To restore in place again, add --yes." },
   );
-  if (earlier === undefined) return null;
-  return `A restore in place of ${target} has already run, and took the snapshot ${earlier.name}. Restoring ${snapshot} now also undoes the changes that were made since then.`;
 }

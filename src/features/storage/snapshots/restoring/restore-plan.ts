@@ -6,16 +6,17 @@ import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { appearanceOf } from "#features/storage/share-volumes/file-naming.ts";
 import { idOfShare, sharesOf, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import type { JobRecord } from "#node/jobs.ts";
 import type { CallsMembers, HasClocks, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
 import { askMember } from "#node/member-job.ts";
 import { placedOn } from "#node/services/placed-report.ts";
 import { localTimeText } from "#process/time-zone.ts";
 import type { RestoreRequest } from "../contract.ts";
 import { runFileTask } from "../file-task.ts";
-import { type KnowsHolds, refuseSecondRestore } from "../holds.ts";
+import { holdsOn, type KnowsHolds, refuseSecondRestore } from "../holds.ts";
 import { namePrefixes, restoredImageName, restoredPath, timedSnapshotName } from "../names.ts";
-import { targetNamed } from "../scheduling/stored-policies.ts";
-import { recordOf } from "../share-targets.ts";
+import { isSameTarget, targetNamed } from "../scheduling/stored-policies.ts";
+import { recordOf, storedTarget } from "../share-targets.ts";
 import { describedEntry, requireSnapshot } from "../snapshots.ts";
 import {
   type FileSource,
@@ -26,7 +27,9 @@ import {
   resolveSource,
   type Source,
 } from "../sources.ts";
-import { rbdName, snapshotTarget } from "../target.ts";
+import { snapshotStore } from "../store.ts";
+import { rbdName, snapshotTarget, type Target, targetTitle } from "../target.ts";
+import { type EarlierRestore, refuseRepetition } from "./repeated-restore.ts";
 import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
 import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
 
@@ -66,6 +69,8 @@ export const restorePlan = z.object({
   mode: z.union([z.object({ to: z.string() }), z.object({ safety: z.string() })]),
   /** Whether a restore in place deletes the files that the snapshot lacks. */
   deletes: z.boolean().optional(),
+  /** Whether the request has agreed to repeat a restore in place. */
+  repeats: z.boolean().optional(),
   /** The folders whose changed files may be deleted, if the restore does not fit otherwise. */
   discard: z
     .object({ folders: z.array(z.string()), isConfirmed: z.boolean(), until: z.number().optional() })
@@ -89,10 +94,16 @@ const inspection = describedEntry.extend({
   space: measuredSpace.nullable(),
 });
 
-/** Checks a request before anything is changed. Throws USAGE, NOT_FOUND, NAME_TAKEN, RESTORE_REFUSED. */
+type RestoreJob = Pick<JobRecord, "request" | "state">;
+
+/**
+ * Checks a request before anything is changed. `jobs` are this member's earlier restores. Throws USAGE, NOT_FOUND,
+ * NAME_TAKEN, RESTORE_REFUSED, CONSENT_NEEDED.
+ */
 export async function planRestore(
   cluster: Planner,
   request: RestoreRequest,
+  jobs: readonly RestoreJob[],
   writable: WritableBytes,
   signal: AbortSignal,
 ): Promise<RestorePlan> {
@@ -114,6 +125,13 @@ export async function planRestore(
     source.kind === "files"
       ? await planFiles(cluster, source, request, writable, signal)
       : await planImage(cluster, source, request, signal);
+  if (inPlace && !request.repeat) {
+    await refuseRepetition(
+      { snapshot, path: details.path, title: targetTitle(source.target) },
+      earlierRestores(cluster, source.target, jobs),
+      { names, list: () => snapshotStore(cluster.deps.cephNode, source).list(signal) },
+    );
+  }
   // An older snapshot of the same name would not have the data that is about to be replaced.
   let safety = timedSnapshotName(namePrefixes.restore, localTimeText(cluster.deps.now()));
   while (names.includes(safety)) safety += "_";
@@ -123,6 +141,7 @@ export async function planRestore(
     ...details,
     mode: inPlace ? { safety } : { to },
     deletes,
+    ...(request.repeat && { repeats: true }),
     ...(request.discard && {
       discard: {
         folders: request.discard,
@@ -132,6 +151,21 @@ export async function planRestore(
     }),
     plannedAt: cluster.deps.now(),
   };
+}
+
+/** No restore in place of the target is running, so each such hold belongs to an interrupted restore. */
+function earlierRestores(cluster: Planner, target: Target, jobs: readonly RestoreJob[]): EarlierRestore[] {
+  const { services } = cluster.document.view();
+  const ended = jobs.flatMap(({ request, state }): EarlierRestore[] => {
+    const plan = restorePlan.safeParse(request).data;
+    if (!plan || !("safety" in plan.mode) || !isSameTarget(storedTarget(services, plan), target)) return [];
+    return [{ ...plan, ...plan.mode, state: state === "success" ? "complete" : "failed" }];
+  });
+  const interrupted = holdsOn(cluster, target).flatMap(
+    ({ inPlace, path, snapshots: [snapshot = "", safety = ""] }): EarlierRestore[] =>
+      inPlace ? [{ snapshot, path, safety, state: "interrupted" }] : [],
+  );
+  return [...ended, ...interrupted];
 }
 
 async function planImage(
