@@ -1,6 +1,6 @@
 // A metadata server evicts the CephFS session of a helper that is writing, as the leader does after a broken link.
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
@@ -10,6 +10,7 @@ const repository = "/mnt/usb/backup";
 const mountScript = join(import.meta.dirname, "../../src/ceph/command/cephfs-mount.sh");
 const checksums = "sha256sum file-*; stat -c '%n %s %Y' file-*";
 const untilActive = "until ceph mds stat | grep -q up:active; do sleep 1; done";
+const untilWriting = `timeout 200 sh -c 'until find . -name "file-*" 2>/dev/null | grep -q .; do sleep 0.05; done'`;
 const lost = /session.* again/s;
 
 rootSuite("evicted helpers", "mounts", () => {
@@ -33,7 +34,14 @@ rootSuite("evicted helpers", "mounts", () => {
       "microceph snapshot create docs first; microceph snapshot create docs second; microceph backup run",
     );
   }, 900_000);
+  beforeEach(() => host.inFiles("docs", "find . -mindepth 1 -delete"));
   afterAll(() => lab?.down());
+
+  it("do not include an import that reconnects to a new metadata server in time", async () => {
+    const failover = host.inFiles("docs", `${untilWriting}; ceph mds fail shares:0`);
+    await Promise.all([host.sh("microceph share import docs /mnt/usb/source --to data --yes"), failover]);
+    expect(await host.inFiles("docs", `cd data; ${checksums}`)).toBe(original);
+  });
 
   // Ceph ends a blocklisting after an hour. A client that was cut off for longer then opens a new session by itself.
   describe.each([
@@ -59,12 +67,7 @@ rootSuite("evicted helpers", "mounts", () => {
       ["a snapshot's restore", `snapshot restore docs ${snapshot} data --in-place`, "^ceph-fuse -f"],
       ["a backup's restore", "backup restore docs", "^ceph-fuse -f"],
     ])("fail %s, which the same command then completes", async (_, command, client) => {
-      await host.inFiles("docs", "find . -mindepth 1 -delete");
-      const eviction = host.inFiles(
-        "docs",
-        `timeout 200 sh -c 'until find . -name "file-*" 2>/dev/null | grep -q .; do sleep 0.05; done'
-        ${evict(client)}`,
-      );
+      const eviction = host.inFiles("docs", `${untilWriting}; ${evict(client)}`);
       const [failure] = await Promise.all([
         host.refusal(`timeout 240 microceph ${command}`).catch(String),
         eviction,

@@ -189,6 +189,8 @@ const jobs: readonly Job[] = [
       "features/protection/backup/saving/save-bucket.ts": "gets only the text of a task's error from restic",
       "features/outcomes.ts": "avoids repeating a disk's path",
       "cli/failure.ts": "avoids repeating an ID, and separates the output that an error's data quotes",
+      "ceph/command/cephfs-mount.ts":
+        "reads the last line of the mount script, which has only one exit code of its own",
       "ceph/command/confirmed.ts": foreignWords,
       "ceph/command/key-health.ts": foreignWords,
       "ceph/daemons/disk-full.ts": foreignWords,

@@ -23,10 +23,18 @@ def opendir(path: bytes) -> Iterator[Iterator[SimpleNamespace]]:
 
 client = MagicMock(opendir=opendir, readdir=lambda entries: next(entries, None))
 client.rename = lambda source, target: os.rename(ROOT + source, ROOT + target)
+
+
+class LibCephFS:
+    def __init__(self, **_: object) -> None:
+        pass
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(client, name)
+
+
 sys.modules["rados"] = MagicMock()
-sys.modules["cephfs"] = MagicMock(
-    LibCephFS=lambda **_: client, ObjectNotFound=FileNotFoundError, NotDirectory=NotADirectoryError
-)
+sys.modules["cephfs"] = MagicMock(LibCephFS=LibCephFS, ObjectNotFound=FileNotFoundError, NotDirectory=NotADirectoryError)
 from microceph_tasks.ceph import lost_files  # noqa: E402
 
 

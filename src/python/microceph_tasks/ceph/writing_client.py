@@ -2,7 +2,7 @@
 
 An eviction discards the changes that a client has not flushed, and neither `fsync` nor `sync_fs` reports that. When its
 blocklisting has expired, the client even opens a new session by itself. But once a client has lost a file lock with its
-session, it refuses every further lock on that file. So the client holds a shared lock on its root, and renews that lock.
+session, it refuses every further lock on that file. So the client locks its root, and renews that lock.
 """
 
 import fcntl
@@ -31,7 +31,7 @@ class WritingClient(cephfs.LibCephFS):
 
     @contextmanager
     def confirming(self) -> Iterator[None]:
-        """Ends without an error only if Ceph has stored all changes. An eviction replaces the errors that it has caused."""
+        """Succeeds only if Ceph has stored all changes. An eviction replaces the errors that it has caused."""
         self._locked = self.open(b"/", os.O_RDONLY | os.O_DIRECTORY)
         self._lock()
         try:
