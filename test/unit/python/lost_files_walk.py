@@ -34,7 +34,9 @@ class LibCephFS:
 
 
 sys.modules["rados"] = MagicMock()
-sys.modules["cephfs"] = MagicMock(LibCephFS=LibCephFS, ObjectNotFound=FileNotFoundError, NotDirectory=NotADirectoryError)
+sys.modules["cephfs"] = MagicMock(
+    LibCephFS=LibCephFS, ObjectNotFound=FileNotFoundError, NotDirectory=NotADirectoryError
+)
 from microceph_tasks.ceph import lost_files  # noqa: E402
 
 
