@@ -228,7 +228,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       expect
         .soft(await refusal("docs good Work/plain.txt --to WORK/REPORT.TXT").catch(String))
         .toContain("NAME_TAKEN");
-      await restore("docs good Work/Report.txt --in-place");
+      await restore("docs good Work/Report.txt --in-place --yes");
       expect(await streamsOf("work/report.txt")).toEqual(whole);
       expect(await host.inFiles("docs", "LC_ALL=C find [wW]* | LC_ALL=C sort")).toBe(
         "work\nwork/._Report.txt\nwork/Report.txt\n",
