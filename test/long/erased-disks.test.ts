@@ -163,19 +163,15 @@ labSuite("removed disks", () => {
     expect(await lab.run("n1", ["head", "-c", "22", path])).toContain("bluestore block device");
   });
 
-  it("are erased on a machine that was removed and reset", async () => {
+  it("are erased before their machine leaves the cluster", async () => {
     const path = await add("n2");
     // Without pools, the removal has no data to wait for.
     for (const pool of await cluster.cephJson<string[]>("n1", "osd", "pool", "ls"))
       await cluster.ceph("n1", "osd", "pool", "rm", pool, pool, "--yes-i-really-really-mean-it");
     await lab.fault("n2", path, "hard-disk");
-    const output = await cluster.run("n1", "cluster", "remove", "n2", "--yes");
-    expect(output).toContain("is still readable until n2 has erased them");
-    await lab.waitFor("n2 to leave", async () => (await lab.mesh("n2")).self.state === "removed", minutes(1));
-    await cluster.run("n2", "cluster", "reset");
-    expect(isReadable(path, "n2")).toBe(true);
-    await lab.fault("n2", path, "none");
-    expect(await erasure(lab, "n2")).toMatchObject({ state: "success" });
+    const { exitCode, stdout, stderr } = await cluster.cli("n1", "cluster", "remove", "n2", "--yes");
     expect(isReadable(path, "n2")).toBe(false);
+    expect([exitCode, stdout + stderr]).toEqual([0, expect.not.stringContaining("still readable")]);
+    expect(await erasure(lab, "n2")).toMatchObject({ state: "success" });
   });
 });

@@ -116,7 +116,7 @@ export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
       <p class="quiet">
         {dead
           ? `If only the system disk of ${name} has failed, reinstall the node and take it back, which keeps the data on its disks. Remove ${name} only if it is permanently lost. The cluster stops using the copies on the node's disks, but does not erase them. The node cannot return without being set up again.`
-          : `The cluster moves the data of ${name} to the other nodes, and the node then erases its disks in the background. Their data is readable until that has finished.`}
+          : `The cluster moves the data of ${name} to the other nodes, and erases its disks. That can take a day, and the node stays in the list until then.`}
       </p>
       {isSelf && (
         <Notice tone="info">{name} serves this page. To remove it, open the page of another node.</Notice>

@@ -9,6 +9,7 @@ import { isGuest } from "#control/monitors/origin.ts";
 import { purgedOsds } from "#control/purged-osds.ts";
 import { placedDaemons } from "#control/services/placed-daemons.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { runningErasureOn } from "#features/storage/disks/removing/unerased-fact.ts";
 import { type Handle, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { signTombstone } from "#mesh/identity/certificate.ts";
@@ -136,9 +137,11 @@ export function departuresOf(
     return { ...planDepartures({ members, etcd, monitors, osds, cleaning }), osds: leavingOsds };
   }
 
-  /** Whether an online member still publishes a purged OSD, and may still delay its removal for that. */
+  /** Whether an online member still publishes a purged OSD or erases a disk, and may delay its removal for that. */
   function isCleaning({ peer, alive }: QuorumMember): boolean {
     const entries = journal.entries();
+    // A machine that has left the list of members looks ready to be sold, and can raise no alert.
+    if (alive && !expelledBy(entries).has(peer) && runningErasureOn(document.view().nodes[peer])) return true;
     const purged = purgedOsds(entries).union(purgedOsds(entries, "open"));
     if (!alive || !document.view().nodes[peer]?.osds.some(({ uuid }) => purged.has(uuid))) {
       cleaningSince.delete(peer);

@@ -13,7 +13,12 @@ import {
   spareConsent,
 } from "#features/storage/disks/removing/removal-check.ts";
 import type { Leavers } from "#features/storage/disks/removing/removal-verdict.ts";
-import { leftData, leftDataOf, leftDataWarning } from "#features/storage/disks/removing/unerased-fact.ts";
+import {
+  leftData,
+  leftDataOf,
+  leftDataWarning,
+  runningErasureOn,
+} from "#features/storage/disks/removing/unerased-fact.ts";
 import { clause, mayRun, say, toSee, worded } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
@@ -199,7 +204,7 @@ function outline(
     osds.length > 0 &&
       (dead
         ? `recreate the data of ${disks} on other disks, if enough hosts and disks remain; the member's disks are not erased, so their data stays readable unless they are encrypted`
-        : `move the data of ${disks} to other disks, then erase the member's disks in the background`),
+        : `move the data of ${disks} to other disks, then erase the member's disks`),
     keepDisks !== undefined && `give up disks that still exist: ${clause(keepDisks)}`,
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
@@ -467,6 +472,14 @@ async function progressOf(
     if (isStalled) return [60, text];
   }
   if (osds.length > 0) return [60, `moving the data of ${osds.join(", ")} to other disks`];
+  const erasure = runningErasureOn(facts);
+  if (erasure !== undefined) {
+    const cancel = `microceph jobs cancel ${erasure.job} --target ${shellWord(name)}`;
+    return [
+      80,
+      `erasing the disks of ${name}, which can take a day; to leave a disk readable instead, run: ${cancel}`,
+    ];
+  }
   return [90, "removing the node from the member list"];
 }
 

@@ -39,3 +39,8 @@ export function leftDataWarning(data: LeftData, name: string): string {
 export function unerasedOn(facts: NodeFacts | undefined): readonly UnerasedDisk[] | undefined {
   return readFact(unerasedFact, facts)?.disks;
 }
+
+/** An erasure that the member is working on. One that has failed, was cancelled or lacks its disk has a reason. */
+export function runningErasureOn(facts: NodeFacts | undefined): UnerasedDisk | undefined {
+  return unerasedOn(facts)?.find(({ reason }) => reason === undefined);
+}
