@@ -74,8 +74,11 @@ describe("a PC from the stick, and two other machines", () => {
   }
 
   /** Starts the other two machines, and opens the PC's link on the stick. */
-  async function formCluster(address: string): Promise<void> {
-    others = [await network.add(tree, "24G"), await network.add(tree, "24G")];
+  async function formCluster(address: string, { isEmulated = false } = {}): Promise<void> {
+    const first = await network.add(tree, "24G");
+    // An emulated machine is too slow to keep the lease, so it must not be elected to create the cluster.
+    if (isEmulated) await first.until("microceph cluster bootstrap");
+    others = [first, await network.add(tree, "24G")];
     await others[0].until("timeout 20 ceph mon stat | grep 'quorum 0,1,2'", 900);
     const browser = await browserIn(network, [`--host-resolver-rules=MAP ${name}.local ${address}`]);
     web = page = await WebPage.through(browser, await linkOn(machine.stick, name), browserDirectory(network));
@@ -198,7 +201,9 @@ describe("a PC from the stick, and two other machines", () => {
       await router.start({ subnet: stockSubnet, leaseSeconds: 3600 });
       await using pc = await UefiMachine.start(machine.directory, [nvme], { lan: network.namespace });
       await client.until(`timeout 10 bash -c ': </dev/tcp/${name}.local/7445'`, 900);
-      await formCluster((await client.ok(`getent ahostsv4 ${name}.local`)).split(" ")[0] ?? "");
+      await formCluster((await client.ok(`getent ahostsv4 ${name}.local`)).split(" ")[0] ?? "", {
+        isEmulated: true,
+      });
       await pc.picture("stick-console");
     });
   });
