@@ -229,7 +229,7 @@ describe("a machine from an old stick", () => {
       network.add(tree),
       LightPackages.of(builtPackage(), network.directory),
     ]);
-    member.put((await packages.next({})).file, "/var/tmp/new.deb");
+    member.put((await packages.next()).file, "/var/tmp/new.deb");
     await member.ok("dpkg --install /var/tmp/new.deb");
     await member.until("microceph cluster bootstrap");
     await member.ok("microceph mesh admission approve");
@@ -281,7 +281,7 @@ describe("a machine from an old stick", () => {
   step("is updated and rebooted like any member", async () => {
     const bootId = () => fresh.ok("cat /proc/sys/kernel/random/boot_id");
     const before = await bootId();
-    member.put((await packages.next({})).file, "/var/tmp/newer.deb");
+    member.put((await packages.next()).file, "/var/tmp/newer.deb");
     await member.ok("microceph update run --package /var/tmp/newer.deb --yes", timeout);
     expect(await installed(fresh)).toBe("99.2");
     await member.ok(`microceph cluster reboot ${fresh.name} --yes`, timeout);
