@@ -58,7 +58,7 @@ export function PasteLine({ node, secret, job }: PasteProps): VNode {
           {node} could not join: {job.error.message}. Ask the cluster for a new line, and try again.
         </Notice>
       )}
-      <Details summary="Join with a line, and get the cluster's version">
+      <Details summary="Join with a line">
         <Form
           submit="Use this line"
           onSubmit={(fields) => sendSetup("/setup/line", { secret, line: fields.text("line") })}
@@ -66,7 +66,7 @@ export function PasteLine({ node, secret, job }: PasteProps): VNode {
           <Field
             label="Line"
             name="line"
-            hint={`On your cluster's page, choose “Add a machine”. Whoever made the line gets full control of ${node}.`}
+            hint={`On your cluster's page, choose “Add a machine”. The line also installs the cluster's version. Whoever made the line gets full control of ${node}.`}
           />
         </Form>
       </Details>

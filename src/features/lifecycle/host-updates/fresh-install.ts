@@ -1,7 +1,7 @@
-import { setTimeout as delay } from "node:timers/promises";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { NodeWork } from "#node/define-job.ts";
 import { hostTaskDirectory } from "#node/installation/package-trial.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { runningBuild } from "#version/build.ts";
 import { isEarlierBuild } from "#version/build-order.ts";
 import { shortBuild } from "#version/build-text.ts";
@@ -30,9 +30,11 @@ export async function installWhileFresh(
     if (!isFresh()) return;
     await startTask(settings, { id, action: "install", build, file }, host, () => false);
   }
-  for (let task = await readTask(directory); task?.id === id; task = await readTask(directory)) {
+  const hasEnded = async (): Promise<true | undefined> => {
+    const task = await readTask(directory);
+    if (task?.id !== id) return true;
     const { state, step, error } = await taskState(directory, task, host.bootId);
-    if (state === "succeeded") return;
+    if (state === "succeeded") return true;
     if (state !== "running") {
       const problem = `${settings.name} could not install version ${shortBuild(build)}`;
       throw new MicrocephError("RELEASE_REFUSED", `${problem}: ${error}`);
@@ -41,6 +43,7 @@ export async function installWhileFresh(
     // On a fresh node, a new daemon passes its trial by resuming this job. A member's reconciler reports for itself.
     if (isFresh()) await writeReport(directory, runningBuild ?? "unknown", "");
     await host.runScript("start", directory);
-    await delay(2_000, undefined, { signal });
-  }
+    return undefined;
+  };
+  await pollUntil(hasEnded, { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: 2_000, signal });
 }
