@@ -30,8 +30,9 @@ beforeAll(async () => {
   image = await builtStick();
   await tool("bin/unsquashfs", ["-quiet", "-no-progress", "-offset", "161M", "-dest", tree, image]);
   rmSync(join(tree, "etc/resolv.conf"));
-  // A container shares this machine's clock.
-  symlinkSync("/dev/null", join(tree, "etc/systemd/system/chrony.service"));
+  // A container shares this machine's clock, and its address is not from systemd-networkd.
+  for (const unit of ["chrony", "systemd-networkd-wait-online"])
+    symlinkSync("/dev/null", join(tree, `etc/systemd/system/${unit}.service`));
   mkdirSync(join(tree, "var/lib/microceph"), { recursive: true });
   writeFileSync(join(tree, "var/lib/microceph/setup-link"), setupHash(secret));
 }, timeout);
@@ -261,7 +262,7 @@ describe("a machine from an old stick", () => {
     expect(await installed(fresh)).toBe(before);
   });
 
-  step("returns to its own version if the offered package fails", async () => {
+  step("keeps its own version if the package is not the offered one", async () => {
     const [before, line] = [await installed(fresh), await newLine()];
     await paste(line.replace('version="99.1"', 'version="99.9"'));
     await page.sees("does not contain the build 99.9", page.page, tenMinutes);
