@@ -215,6 +215,18 @@ it.each<[string, SmallPackage, string, RegExp]>([
   await expectWorking("1");
 });
 
+it("gets a new dependency on a machine without package lists", async () => {
+  await machine.ok("rm -rf /srv/* /var/lib/apt/lists/*_*");
+  machine.put(buildPackage(network.directory, "Package: other\nVersion: 1"), "/srv/other.deb");
+  await machine.ok(`set -e; cd /srv; dpkg-deb --field other.deb >Packages
+    printf 'Filename: other.deb\\nSize: %s\\nSHA256: %.64s\\n' $(stat -c %s other.deb) "$(sha256sum other.deb)" >>Packages
+    echo 'deb [trusted=yes] copy:/srv ./' >/etc/apt/sources.list`);
+  putPackage({ control: "\nDepends: other" });
+  await start();
+  expect(await outcome()).toContain("phase=succeeded");
+  await expectWorking("2");
+});
+
 it.each([
   ["", false],
   [", also after a power cut", true],
