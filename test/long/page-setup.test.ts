@@ -3,12 +3,15 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { installLine } from "#features/lifecycle/releases/install-line.ts";
+import { joinLine } from "#features/lifecycle/releases/join-line.ts";
 import { newSetupSecret, setupHash, setupLink } from "#state/setup-link.ts";
 import { browserOn } from "#test/lab/support/browser.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
 import { WebPage } from "#test/lab/support/web-page.ts";
+import { ownArchitecture } from "#version/architecture.ts";
 
 const hashFile = "/var/lib/microceph/setup-link";
 
@@ -67,8 +70,11 @@ labSuite("setup links", () => {
       expect(await statusOf("n1", "/setup", { secret })).toBe("401");
       expect(await statusOf("n1", "/setup/account", { secret, ...account })).toBe("401");
       expect(await statusOf("n1", "/setup/join", { secret, cluster: "any" })).toBe("401");
+      expect(await statusOf("n1", "/setup/line", { secret, line: "any" })).toBe("401");
     }
     expect(await statusOf("n1", "/setup/join", { cluster: "any" })).toBe("401");
+    for (const path of ["/setup", "/setup/line"])
+      expect(await statusOf("n1", path, { line: "any" })).toBe("401");
     expect(await statusOf("n1", "/login", { code: secrets.n1 })).toBe("401");
     expect(await statusOf("n1", "/setup", { secret: secrets.n1 })).toBe("200");
   });
@@ -130,5 +136,23 @@ labSuite("setup links", () => {
     expect(
       await lab.run("n9", ["curl", ...options, `https://${await authorityOf("n4")}/setup/join`]),
     ).toContain("PERMISSION_DENIED");
+  });
+
+  it("lets the console confirm the cluster of a member, and take a line", async () => {
+    const choose = () => lab.api("n1", "POST", "/1.0/mesh/join?target=n2", {});
+    expect(await screenOf("n2")).toContain("type 1 and press Enter");
+    expect((await choose()).status).not.toBe(200);
+    await screenOf("n2", "1\n");
+    expect(await screenOf("n2")).not.toContain("type 1");
+    expect((await choose()).status).toBe(200);
+
+    // The line offers an earlier version, which is not downloaded.
+    const packages = [{ architecture: ownArchitecture, sha256: "0".repeat(64), size: 1, file: null }];
+    const member = `http://${(await lab.node("n1")).ip}:6801`;
+    const offer = installLine({ build: "0.1", expiresAtMs: 0, repository: null, member, packages });
+    const token = (await lab.run("n1", ["microceph", "cluster", "add", "n5"])).trim();
+    expect(await screenOf("n5", `${offer}\n`)).toContain("this is not the whole line");
+    await screenOf("n5", `${joinLine(offer, token)}\n`);
+    await lab.waitFor("n5 to join", async () => (await lab.mesh("n5")).self.state === "member", minutes(2));
   });
 });
