@@ -222,6 +222,8 @@ it("gets a new dependency on a machine without package lists", async () => {
     printf 'Filename: other.deb\\nSize: %s\\nSHA256: %.64s\\n' $(stat -c %s other.deb) "$(sha256sum other.deb)" >>Packages
     echo 'deb [trusted=yes] copy:/srv ./' >/etc/apt/sources.list`);
   putPackage({ control: "\nDepends: other" });
+  expect(await machine.ok(`${script} check ${directory} /root/new.deb`)).toBe("");
+  await machine.ok("rm -rf /var/lib/apt/lists/*_*");
   await start();
   expect(await outcome()).toContain("phase=succeeded");
   await expectWorking("2");

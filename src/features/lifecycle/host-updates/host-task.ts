@@ -154,7 +154,7 @@ export function interruptedRebootReconciler(
   };
 }
 
-/** Why the package in `file` cannot be installed on this host now; null if it can. This changes nothing. */
+/** Why the package in `file` cannot be installed on this host now; null if it can. This installs nothing. */
 export async function installObstacle(
   cluster: Pick<MemberContext, "options">,
   file: string,
