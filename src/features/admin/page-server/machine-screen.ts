@@ -16,10 +16,17 @@ interface View {
   readonly clusters: readonly { readonly id: string; readonly name: string }[];
 }
 
+/** What the last typed line has led to. */
+interface Outcome {
+  readonly text: string;
+  readonly isFailure?: true;
+}
+
 /** Keeps this machine's name, health and setup link on the screen, until the input ends or Ctrl-C is pressed. */
 export async function showConsole({ client, io }: Session): Promise<void> {
   let typed = io.ask("");
-  let [shown, outcome] = ["", ""];
+  let shown = "";
+  let outcome: Outcome | undefined;
   while (!io.signal.aborted) {
     const { lines, clusters } = await viewOf(client, outcome).catch(
       (error: unknown): View => ({
@@ -35,24 +42,31 @@ export async function showConsole({ client, io }: Session): Promise<void> {
     if (answer === null) return;
     if (answer === undefined) continue;
     [typed, shown] = [io.ask(""), ""];
-    outcome = await follow(client, answer.trim(), clusters).catch(
-      (error: unknown) => `Cannot join: ${messageOf(error)}`,
-    );
+    outcome = await follow(client, answer.trim(), clusters).catch((error: unknown) => ({
+      text: `Cannot join: ${messageOf(error)}`,
+      isFailure: true,
+    }));
   }
 }
 
-/** Acts on the number of a cluster, or on the line from `cluster add`. Returns the sentence to show. */
-async function follow(client: ApiClient, answer: string, clusters: View["clusters"]): Promise<string> {
+/** Acts on the number of a cluster, or on the line from `cluster add`. */
+async function follow(
+  client: ApiClient,
+  answer: string,
+  clusters: View["clusters"],
+): Promise<Outcome | undefined> {
   const chosen = clusters.find((_, index) => answer === `${index + 1}`);
   if (chosen !== undefined) {
     const { state } = await client.join({ cluster: chosen.id });
-    return state === "member" ? "" : `This machine joins ${chosen.name} as soon as that cluster admits it.`;
+    return state === "member"
+      ? undefined
+      : { text: `This machine joins ${chosen.name} as soon as that cluster admits it.` };
   }
   if (answer.includes("microceph")) await client.joinByToken(requestOfLine(answer, ownArchitecture));
-  return "";
+  return undefined;
 }
 
-async function viewOf(client: ApiClient, outcome: string): Promise<View> {
+async function viewOf(client: ApiClient, outcome: Outcome | undefined): Promise<View> {
   const [status, { fingerprints }, { address, isClusterChosen, page, link }] = await Promise.all([
     client.status(),
     client.fingerprint(),
@@ -80,7 +94,7 @@ async function viewOf(client: ApiClient, outcome: string): Promise<View> {
         ]
       : []),
     ...(job === undefined ? [] : [job.error ? `Cannot join: ${job.error.message}` : `Joining: ${job.step}`]),
-    isMember ? "" : outcome,
+    outcome !== undefined && (outcome.isFailure || !isMember) ? outcome.text : "",
     ...(link === null
       ? []
       : ["To begin, open this link:", link, ...renderUnicodeCompact(link, { border: 2 }).split("\n")]),
