@@ -2,6 +2,7 @@ import type { Job } from "#api/contract/jobs.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { parseDuration } from "#cli/duration.ts";
 import { confirmOption } from "#cli/option-values.ts";
+import { isPerson } from "#cli/question.ts";
 import { passphraseVariable, readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
@@ -87,7 +88,10 @@ export const commands: CliCommand[] = [
     .argument("<name>", "backup target to remove")
     .option("--disk <id>", "remove only this lost or retired disk, whose ID `backup target show` lists")
     .option("--passphrase-file <file>", "file with the passphrase (default: $MICROCEPH_PASSPHRASE, or ask)")
-    .option(confirmOption, "give the backups up if you do not have their passphrase")
+    .option(
+      confirmOption,
+      "proceed without the passphrase, although nobody may be able to read the backups afterwards",
+    )
     .run(async (session, name, { disk, yesIReallyMeanIt: confirmed, ...options }) => {
       const { client, io } = session;
       const remove = (proof: PassphraseProof): Promise<{ name: string }> =>
@@ -302,9 +306,9 @@ export const commands: CliCommand[] = [
 ];
 
 /** Asks the question with which a restore has failed. Throws `error` if it is another failure, or stays unanswered. */
-async function isFormerClusterLost({ io, format }: Session, error: unknown): Promise<boolean> {
-  if (!isMicrocephError(error, "CONSENT_NEEDED") || !io.isInteractive || format !== "table") throw error;
-  const answer = await io.ask(
+async function isFormerClusterLost(session: Session, error: unknown): Promise<boolean> {
+  if (!isMicrocephError(error, "CONSENT_NEEDED") || !isPerson(session)) throw error;
+  const answer = await session.io.ask(
     "The backup is from another cluster. If that cluster is lost, this cluster takes over its backups, alerts and accounts.\nIs that cluster lost for good? [yes/no] ",
   );
   if (!/^(?:y|yes|n|no)$/i.test(answer?.trim() ?? "")) throw error;

@@ -389,7 +389,10 @@ const passphraseProof = z.strictObject({
   passphrase: credentials.shape.passphrase
     .optional()
     .describe("your own copy of the passphrase; required if the cluster's last copy would be deleted"),
-  confirmed: z.boolean().optional().describe("give the backups up if you do not have their passphrase"),
+  confirmed: z
+    .boolean()
+    .optional()
+    .describe("proceed without the passphrase, although nobody may be able to read the backups afterwards"),
 });
 export type PassphraseProof = Shape<typeof passphraseProof>;
 

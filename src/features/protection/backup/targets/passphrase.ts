@@ -178,7 +178,7 @@ export async function requireOwnCopy(
     );
   }
   const subject = `${disk === undefined ? "" : `the disk ${disk} of `}the backup target ${name}`;
-  const ifLost = say`If you have lost the passphrase, first set a new one while the backups are connected to the {member|node} that runs them: ${mayRun("setBackupPassphrase", { name })}. To give the backups up instead, ${worded(say`add --yes-i-really-mean-it`, say`tick the box in this dialog`)}`;
+  const ifLost = say`If you have lost the passphrase, first set a new one while the backups are connected to the {member|node} that runs them: ${mayRun("setBackupPassphrase", { name })}. To abandon the backups instead, ${worded(say`add --yes-i-really-mean-it`, say`tick the box in this dialog`)}`;
   if (typed !== undefined) {
     throw new MicrocephError("BACKUP_PASSPHRASE_WRONG", `this is not the passphrase of ${subject}`, {
       hint: say`nothing was changed. ${ifLost}`,

@@ -23,7 +23,10 @@ it.each([
         : { ...job, state: "success", result: { id: "b", at, restored: [], skipped: [] }, error: null };
     },
   });
-  const io = Object.assign(new TestIo(), { isInteractive: true, answers: ["a long passphrase", ...answers] });
+  const io = Object.assign(new TestIo({ stdoutTTY: true, stderrTTY: true }), {
+    isInteractive: true,
+    answers: ["a long passphrase", ...answers],
+  });
   const outcome = await microceph(api.stateDir, `backup restore --from /mnt/usb${options}`, io);
   expect([requests, outcome.code], outcome.stderr).toEqual([expected, code]);
 });
