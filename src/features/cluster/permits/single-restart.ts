@@ -43,15 +43,18 @@ async function pidOf(cluster: MemberContext, unit: string): Promise<number | nul
 }
 
 /** Whether a resumed job finds a new process. That process may still be starting, and must not be stopped again. */
-export async function wasRestarted({ cluster, memory }: RestartWork, scope: Daemon): Promise<boolean> {
-  const before = restartMemory.safeParse(memory).data;
-  return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, unitOf(scope)));
+export function wasRestarted(work: RestartWork, scope: Daemon): Promise<boolean> {
+  return hasNewProcess(work, unitOf(scope));
 }
 
 /** Whether a resumed job finds a process that has read the key which `replaceKeyOnce` has stored. */
-export async function runsWithNewKey({ cluster, memory }: RestartWork, unit: string): Promise<boolean> {
+export async function runsWithNewKey(work: RestartWork, unit: string): Promise<boolean> {
+  return restartMemory.safeParse(work.memory).data?.isKeyStored === true && hasNewProcess(work, unit);
+}
+
+async function hasNewProcess({ cluster, memory }: RestartWork, unit: string): Promise<boolean> {
   const before = restartMemory.safeParse(memory).data;
-  return before?.isKeyStored === true && ![before.pid, null].includes(await pidOf(cluster, unit));
+  return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, unit));
 }
 
 /** Replaces the key of one of this node's daemons, unless an earlier run of the job has. The caller restarts `unit`. */
