@@ -163,15 +163,51 @@ labSuite("removed disks", () => {
     expect(await lab.run("n1", ["head", "-c", "22", path])).toContain("bluestore block device");
   });
 
-  it("are erased before their machine leaves the cluster", async () => {
-    const path = await add("n2");
+  it("are erased before their machine leaves the cluster, unless the owner gives a hung one up", async () => {
+    const [path, hung] = [await add("n2"), await add("n2")];
     // Without pools, the removal has no data to wait for.
     for (const pool of await cluster.cephJson<string[]>("n1", "osd", "pool", "ls"))
       await cluster.ceph("n1", "osd", "pool", "rm", pool, pool, "--yes-i-really-really-mean-it");
-    await lab.fault("n2", path, "hard-disk");
-    const { exitCode, stdout, stderr } = await cluster.cli("n1", "cluster", "remove", "n2", "--yes");
-    expect(isReadable(path, "n2")).toBe(false);
-    expect([exitCode, stdout + stderr]).toEqual([0, expect.not.stringContaining("still readable")]);
-    expect(await erasure(lab, "n2")).toMatchObject({ state: "success" });
+    for (const disk of [path, hung]) await lab.fault("n2", disk, "hard-disk");
+    const removal = cluster.cli("n1", "cluster", "remove", "n2", "--yes");
+    const erasureOf = async (disk: string) =>
+      (await erasures(lab, "n2")).find((job) => JSON.stringify(job).includes(disk));
+    const { id } = await lab.waitFor("the erasure to begin", () => erasureOf(hung), minutes(2));
+    await lab.fault("n2", hung, "hang");
+    await lab.waitFor(
+      "the other erasure",
+      async () => (await erasureOf(path))?.state === "success",
+      minutes(2),
+    );
+    const printed = new RegExp(`microceph (jobs cancel ${id} --target n2)`);
+    const advice = await lab.waitFor(
+      "the advice",
+      async () => printed.exec(JSON.stringify(await lab.get("n1", "/1.0/jobs")))?.[1],
+      minutes(1),
+    );
+    await cluster.run("n1", ...advice.split(" "));
+    const { exitCode, stdout, stderr } = await removal;
+    expect([exitCode, stdout + stderr]).toEqual([0, expect.stringContaining(hung)]);
+    expect(stdout + stderr).toContain("still readable");
+    await lab.fault("n2", hung, "none");
+    expect([isReadable(path, "n2"), isReadable(hung, "n2")]).toEqual([false, true]);
+  });
+
+  it("are erased on a machine that was revoked and reset meanwhile", async () => {
+    await lab.add("n3");
+    await cluster.cli("n3", "cluster", "join", (await cluster.run("n1", "cluster", "add", "n3")).trim());
+    await cluster.formed(["n1", "n3"], minutes(2));
+    await cluster.run("n3", "waitready", "--timeout", "120");
+    const path = await add("n3");
+    await lab.fault("n3", path, "hard-disk");
+    await cluster.run("n3", "disk", "remove", await osdOn(path, "n3"), ...force);
+    await lab.fault("n3", path, "hang");
+    await cluster.run("n1", "cluster", "remove", "n3", "--revoke", "--yes");
+    await lab.waitFor("n3 to leave", async () => (await lab.mesh("n3")).self.state === "removed", minutes(2));
+    await cluster.run("n3", "cluster", "reset");
+    expect(isReadable(path, "n3")).toBe(true);
+    await lab.fault("n3", path, "none");
+    expect(await erasure(lab, "n3")).toMatchObject({ state: "success" });
+    expect(isReadable(path, "n3")).toBe(false);
   });
 });
