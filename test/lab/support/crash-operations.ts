@@ -4,6 +4,7 @@ import type { PlacedReport } from "#api/contract/services.ts";
 import { loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
 import type { LabCluster } from "./cluster.ts";
 import { minutes } from "./cluster.ts";
+import { erasures } from "./erasure.ts";
 import type { Lab } from "./lab.ts";
 
 /** What a trial is made of. */
@@ -69,8 +70,8 @@ async function formedTrio(trial: Trial): Promise<void> {
 
 const newAddress = (index: number): string => `10.88.0.${index + 11}`;
 
-/** Of the OSD that is replaced: its uuid before, and the disk that it goes to. */
-let replaced = { uuid: "", disk: "" };
+/** Of the OSD that is replaced: its uuid before, the disk that it goes to, and its old block device. */
+let replaced = { uuid: "", disk: "", old: "" };
 
 export const crashOperations: Readonly<Record<string, CrashOperation>> = {
   formation: {
@@ -201,7 +202,7 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       await trial.cluster.run("n1", "disk", "add", "loop,1G,4");
       await trial.cluster.healthy("n1");
       const [disk = ""] = await trial.lab.disk("n1", "1G");
-      replaced = { uuid: (await uuidOf(trial.cluster, 1)) ?? "", disk };
+      replaced = { uuid: (await uuidOf(trial.cluster, 1)) ?? "", disk, old: "" };
     },
     victims: { node: () => "n1" },
     begin: async ({ cluster }) => {
@@ -227,6 +228,45 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       );
       await noJobRuns(lab, "n1");
       await cluster.healthy("n1");
+    },
+  },
+  // The default replacement of a working disk: the new OSD is added, and the old one is emptied and erased.
+  "replace-working": {
+    nodes: ["n1"],
+    seats: 1,
+    prepare: async (trial) => {
+      const { lab, cluster } = trial;
+      await bootstrapped(trial);
+      const [old = "", disk = ""] = await lab.disk("n1", "1G", 2);
+      await cluster.run("n1", "disk", "add", old);
+      await cluster.run("n1", "disk", "add", "loop,1G,2");
+      await cluster.healthy("n1");
+      replaced = { uuid: (await uuidOf(cluster, 0)) ?? "", disk, old };
+    },
+    victims: { node: () => "n1" },
+    begin: async ({ cluster }) => {
+      await cluster.cli("n1", "disk", "replace", "osd.0", replaced.disk);
+    },
+    again: async ({ lab, cluster }) => {
+      if ((await uuidOf(cluster, 0)) === replaced.uuid && !(await jobRuns(lab, "n1")))
+        await cluster.cli("n1", "disk", "replace", "osd.0", replaced.disk);
+    },
+    end: async ({ lab, cluster }) => {
+      await cluster.waitForCeph(
+        "n1",
+        "osd.3 in the place of osd.0, whose disk is erased",
+        async (query, note) => {
+          const [numbers, jobs] = [await query<number[]>("osd", "ls"), await erasures(lab, "n1")];
+          note({ numbers, jobs });
+          return `${numbers}` === "1,2,3" && `${jobs.map(({ state }) => state)}` === "success";
+        },
+        minutes(4),
+      );
+      await noJobRuns(lab, "n1");
+      await cluster.healthy("n1");
+    },
+    after: async ({ lab }) => {
+      await lab.run("n1", ["cmp", "-n", "1GiB", replaced.old, "/dev/zero"]);
     },
   },
   depart: {

@@ -20,6 +20,7 @@ const endings: readonly Ending[] = [
   { operation: "disk", victim: "node", steps: 12 },
   { operation: "remove", victim: "node", steps: 12 },
   { operation: "replace", victim: "node", steps: 30 },
+  { operation: "replace-working", victim: "node", steps: 30 },
   { operation: "depart", victim: "holder", steps: 20 },
 ];
 
