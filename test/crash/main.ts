@@ -26,7 +26,9 @@ async function main(): Promise<void> {
     if (values.operation !== undefined && values.operation !== operation) continue;
     for (const victim of Object.keys(victims)) {
       if (values.victim !== undefined && values.victim !== victim) continue;
-      for (let step = from; step <= to; step += every) {
+      // A failed trial does not tell whether the operation has further steps.
+      let failedInRow = 0;
+      for (let step = from; step <= to && failedInRow < 3; step += every) {
         const begin = performance.now();
         const repeat = `--operation ${operation} --victim ${victim} --from ${step} --to ${step}`;
         try {
@@ -37,9 +39,11 @@ async function main(): Promise<void> {
             break;
           }
           passed += 1;
+          failedInRow = 0;
           console.log(`ok      ${operation} ${victim} ${step}: ${crashed.name} (${seconds} s)`);
         } catch (error) {
           failures.push(repeat);
+          failedInRow += 1;
           console.log(`FAILED  ${operation} ${victim} ${step}: ${String(error)}`);
           console.log(`        again: npm run test:crash -- ${repeat}`);
         }
