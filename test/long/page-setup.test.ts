@@ -139,11 +139,13 @@ labSuite("setup links", () => {
   });
 
   it("lets the console confirm the cluster of a member, and take a line", async () => {
-    const choose = () => lab.api("n1", "POST", "/1.0/mesh/join?target=n2", {});
-    expect(await screenOf("n2")).toContain("type 1 and press Enter");
+    // The node that has created the cluster needs no confirmation.
+    const node = (await screenOf("n2")).includes("type 1") ? "n2" : "n3";
+    const choose = () => lab.api("n1", "POST", `/1.0/mesh/join?target=${node}`, {});
+    expect(await screenOf(node)).toContain("type 1 and press Enter");
     expect((await choose()).status).not.toBe(200);
-    await screenOf("n2", "1\n");
-    expect(await screenOf("n2")).not.toContain("type 1");
+    await screenOf(node, "1\n");
+    expect(await screenOf(node)).not.toContain("type 1");
     expect((await choose()).status).toBe(200);
 
     // The line offers an earlier version, which is not downloaded.
