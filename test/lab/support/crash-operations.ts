@@ -241,24 +241,24 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
       await cluster.run("n1", "disk", "add", old);
       await cluster.run("n1", "disk", "add", "loop,1G,2");
       await cluster.healthy("n1");
-      replaced = { uuid: (await uuidOf(cluster, 0)) ?? "", disk, old };
+      replaced = { uuid: (await uuidOf(cluster, 1)) ?? "", disk, old };
     },
     victims: { node: () => "n1" },
     begin: async ({ cluster }) => {
-      await cluster.cli("n1", "disk", "replace", "osd.0", replaced.disk);
+      await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk);
     },
     again: async ({ lab, cluster }) => {
-      if ((await uuidOf(cluster, 0)) === replaced.uuid && !(await jobRuns(lab, "n1")))
-        await cluster.cli("n1", "disk", "replace", "osd.0", replaced.disk);
+      if ((await uuidOf(cluster, 1)) === replaced.uuid && !(await jobRuns(lab, "n1")))
+        await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk);
     },
     end: async ({ lab, cluster }) => {
       await cluster.waitForCeph(
         "n1",
-        "osd.3 in the place of osd.0, whose disk is erased",
+        "osd.4 in the place of osd.1, whose disk is erased",
         async (query, note) => {
           const [numbers, jobs] = [await query<number[]>("osd", "ls"), await erasures(lab, "n1")];
           note({ numbers, jobs });
-          return `${numbers}` === "1,2,3" && `${jobs.map(({ state }) => state)}` === "success";
+          return `${numbers}` === "2,3,4" && `${jobs.map(({ state }) => state)}` === "success";
         },
         minutes(4),
       );
