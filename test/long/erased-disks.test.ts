@@ -187,8 +187,8 @@ labSuite("removed disks", () => {
     );
     await cluster.run("n1", ...advice.split(" "));
     const { exitCode, stdout, stderr } = await removal;
-    expect([exitCode, stdout + stderr]).toEqual([0, expect.stringContaining(hung)]);
-    expect(stdout + stderr).toContain("still readable");
+    expect([exitCode, stdout + stderr]).toEqual([0, expect.stringContaining("or was cancelled")]);
+    expect(await cluster.run("n2", "jobs", "list")).toContain(hung);
     await lab.fault("n2", hung, "none");
     expect([isReadable(path, "n2"), isReadable(hung, "n2")]).toEqual([false, true]);
   });

@@ -13,9 +13,10 @@ export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
 
 /**
  * What is known about the plain data of a leaving member, whose clean-up ends with its membership. `listed` data has a
- * job for each device. Data is `unconfirmed` before the clean-up, and on 0.4.0, which erases only labels.
+ * job for each device, and `stopped` data has one that has failed or was cancelled. Data is `unconfirmed` before the
+ * clean-up, and on 0.4.0, which erases only labels.
  */
-export const leftData = z.enum(["none", "listed", "unconfirmed"]);
+export const leftData = z.enum(["none", "listed", "stopped", "unconfirmed"]);
 export type LeftData = z.infer<typeof leftData>;
 
 export function leftDataOf(facts: NodeFacts, before: LeftData): LeftData {
@@ -24,6 +25,7 @@ export function leftDataOf(facts: NodeFacts, before: LeftData): LeftData {
   if (facts.osds.some(isPlain)) return "unconfirmed";
   const unerased = unerasedOn(facts);
   if (unerased === undefined) return before;
+  if (unerased.some(({ reason, fault }) => reason !== undefined && fault !== "waiting")) return "stopped";
   return unerased.length > 0 ? "listed" : "none";
 }
 
@@ -31,6 +33,7 @@ export function leftDataWarning(data: LeftData, name: string): string {
   return {
     none: "",
     listed: `The data on some disks of ${name} is still readable until ${name} has erased them. Keep ${name} running, and give it away only when \`microceph jobs list\` on ${name} shows that each of its disk.erase jobs has succeeded.`,
+    stopped: `The erasure of a disk of ${name} has failed or was cancelled, so its data is still readable. \`microceph jobs list\` on ${name} names that disk. Erase or destroy it before you give ${name} away.`,
     unconfirmed: `${name} has not confirmed the erasure of its unencrypted disks and loop files, so their data may still be readable. Erase or destroy all disks of ${name} before you give it away.`,
   }[data];
 }

@@ -185,6 +185,11 @@ describe("the warning after the removal of a member", () => {
       { osds: [file], unerased: { disks: [disk] } },
       /^(?!.*disk\.erase).*readable/,
     ],
+    [
+      "a cancelled erasure",
+      { osds: [], unerased: { disks: [disk, { ...disk, reason: "its erasure was cancelled" }] } },
+      /^(?!.*until).*or was cancelled/,
+    ],
     ["a version that erases only labels", { osds: [] }, /^(?!.*disk\.erase).*readable/],
   ])("names only jobs that exist: %s", (_, last, expected) => {
     const first = leftDataOf({ osds: [file] } as unknown as NodeFacts, "none");
