@@ -139,8 +139,11 @@ labSuite("setup links", () => {
   });
 
   it("lets the console confirm the cluster of a member, and take a line", async () => {
-    // The node that has created the cluster needs no confirmation.
-    const node = (await screenOf("n2")).includes("type 1") ? "n2" : "n3";
+    const node = "n6";
+    await lab.add(node);
+    const approve = async () => (await cluster.cli("n1", "mesh", "approve", node)).exitCode === 0;
+    await lab.waitFor("the approval", approve, minutes(1));
+    await cluster.formed(["n1", "n2", "n3", "n4", node]);
     const choose = () => lab.api("n1", "POST", `/1.0/mesh/join?target=${node}`, {});
     expect(await screenOf(node)).toContain("type 1 and press Enter");
     expect((await choose()).status).not.toBe(200);
