@@ -94,7 +94,9 @@ labSuite("snapshots", () => {
     const lines = shownLines(["guide/restore.md", "snapshots.md"]).filter(
       ({ text }) => !text.startsWith("microceph backup"),
     );
-    expect(await typeLines(lab, lines, {})).toEqual([]);
+    // The page has restored the same snapshot before, so a terminal would ask.
+    const repeated = "microceph snapshot restore photos before-cleanup --in-place --delete";
+    expect(await typeLines(lab, lines, { [repeated]: { as: `${repeated} --yes` } })).toEqual([]);
     // The restore with --delete has removed the copy, which both safety snapshots keep.
     const copies = "cat ../.snap/before-restore-*/*/'note (restored '*').txt'; echo; ls";
     expect(await inShare("photos", copies)).toBe("a notea note\nnote.txt\n");
