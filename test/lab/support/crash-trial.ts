@@ -109,15 +109,15 @@ async function oneWholeResult({ nodes, seats }: CrashOperation, trial: Trial): P
   }
 }
 
-/** HEALTH_OK needs as many OSDs as there are copies. */
+/** HEALTH_OK needs two OSDs, because Ceph warns of a single copy. */
 async function healthyWithDisks({ nodes }: CrashOperation, trial: Trial): Promise<void> {
-  for (const node of nodes) await addDisk(trial, node);
+  for (const node of nodes) await addDisks(trial, node, nodes.length === 1 ? 2 : 1);
   await trial.cluster.healthy("n1");
 }
 
-async function addDisk({ cluster }: Trial, node: string): Promise<void> {
-  if ([...cluster.daemons(node).keys()].some((name) => name.startsWith("osd."))) return;
-  await cluster.run("n1", "disk", "add", "loop,1G,1", "--target", node);
+async function addDisks({ cluster }: Trial, node: string, wanted: number): Promise<void> {
+  const missing = wanted - [...cluster.daemons(node).keys()].filter((name) => name.startsWith("osd.")).length;
+  if (missing > 0) await cluster.run("n1", "disk", "add", `loop,1G,${missing}`, "--target", node);
 }
 
 async function etcdMembers(lab: Lab, node: string): Promise<{ name?: string; isLearner?: boolean }[]> {
