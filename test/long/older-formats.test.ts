@@ -208,7 +208,7 @@ withRelease("one member of a cluster of the release ab3db65", "ab3db65", 3, () =
     await lab.kill("n3", "all");
     await restart("n2", "current");
     await cluster.holder("n1");
-    await soon(() => reasonsOn("n1")).toContainEqual(expect.stringContaining(`uses format ${oldestFormat}`));
+    await soon(() => reasonsOn("n1")).toContain(`the cluster switched to format ${oldestFormat}`);
     await restart("n3", "ab3db65");
     await soon(() => incidentsOn("n1")).toContainEqual(
       expect.objectContaining({ id: "version:n3", code: "MEMBER_OUTDATED" }),
