@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { time } from "#api/contract/shape.ts";
@@ -25,10 +25,12 @@ const partialCopy = z.object({
   fs: z.string().nullable(),
   /** The image, or the beginning of the absolute path of the hidden directories. */
   path: z.string(),
+  /** Differs for each attempt, so that the leader notices one that began and ended during its check. */
+  attempt: z.string().optional(),
   /** What the leader has found there since the last attempt ended. */
   found: z.object({ since: time, paths: z.array(z.string()) }).optional(),
 });
-type Place = Omit<z.output<typeof partialCopy>, "found">;
+type Place = Omit<z.output<typeof partialCopy>, "attempt" | "found">;
 
 export const partialCopyEntry = new EntryKind({
   key: "backup.partial.",
@@ -47,7 +49,7 @@ export async function trackingPartialCopy<Result>(
 ): Promise<Result> {
   const id = createHash("sha256").update(`${place.fs}:${place.path}`).digest("hex").slice(0, 16);
   const isFirst = partialCopyEntry.get(document.view().services, id) === undefined;
-  partialCopyEntry.put(document, place, id);
+  partialCopyEntry.put(document, { ...place, attempt: randomUUID() }, id);
   const result = await restore();
   if (isFirst) partialCopyEntry.remove(document, id);
   return result;
@@ -68,28 +70,30 @@ async function copiesAt(member: MemberContext, { fs, path }: Place, signal: Abor
 
 /** On the leader: publishes the copies that failed restores have left, and forgets the places that have none. */
 export function checkPartialCopies(member: MemberContext, find = copiesAt): Reconciler[] {
-  const checkedAt = new Map<string, number>();
+  const checks = new Map<string, { readonly attempt: string | undefined; readonly at: number }>();
   const services = (): DesiredServices => member.document.view().services;
   const isIdleLeader = (): boolean =>
     member.quorum.report().holder === member.self &&
     !isBeingRestoredFrom(services(), null, member.deps.now());
   const run = async (signal: AbortSignal): Promise<void> => {
     const copies = partialCopyEntry.all(services());
-    for (const id of checkedAt.keys()) if (!copies.has(id) || !isIdleLeader()) checkedAt.delete(id);
+    for (const id of checks.keys()) if (!copies.has(id) || !isIdleLeader()) checks.delete(id);
     for (const [id, copy] of copies) {
       const now = member.deps.steadyNow();
-      if (!isIdleLeader() || now - (checkedAt.get(id) ?? Number.NEGATIVE_INFINITY) < checkIntervalMs)
-        continue;
-      checkedAt.set(id, now);
+      const last = checks.get(id);
+      const isChecked =
+        last !== undefined && last.attempt === copy.attempt && now - last.at < checkIntervalMs;
+      if (!isIdleLeader() || isChecked) continue;
+      checks.set(id, { attempt: copy.attempt, at: now });
       const paths = await find(member, copy, signal);
       // Another attempt may have begun during the check.
-      if (!isIdleLeader() || !isDeepStrictEqual(copy, partialCopyEntry.get(services(), id))) continue;
+      if (!isIdleLeader() || !isDeepStrictEqual(copy, partialCopyEntry.get(services(), id))) {
+        checks.delete(id);
+        continue;
+      }
       const since = copy.found?.since ?? new Date(member.deps.now()).toISOString();
-      if (paths.length === 0) {
-        partialCopyEntry.remove(member.document, id);
-        // A short restore can record the same place again before the next pass.
-        checkedAt.delete(id);
-      } else if (!isDeepStrictEqual(paths, copy.found?.paths))
+      if (paths.length === 0) partialCopyEntry.remove(member.document, id);
+      else if (!isDeepStrictEqual(paths, copy.found?.paths))
         partialCopyEntry.put(member.document, { ...copy, found: { since, paths } }, id);
     }
   };

@@ -54,4 +54,10 @@ it("reports the partial copy of a failed restore until it is gone, except during
   find.mockResolvedValue([place.path]);
   await fail();
   expect(await laterTexts()).toHaveLength(1);
+
+  // A whole attempt runs during a check, which has found nothing.
+  await fail();
+  find.mockImplementationOnce(() => fail().then(() => []));
+  await laterTexts();
+  expect(await laterTexts()).toHaveLength(1);
 });
