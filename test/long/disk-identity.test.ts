@@ -37,8 +37,8 @@ labSuite("the identity of disks and OSDs", () => {
       minutes(3),
     );
   const ended = (): Promise<Job> => lastJob("the job to end", ({ state }) => state !== "running");
-  const startWaiting = async (path: string): Promise<void> => {
-    const request = { path, wipe: true, add_first: false, confirm_no_redundancy: true };
+  const startWaiting = async (path: string, order: object = { add_first: false }): Promise<void> => {
+    const request = { path, wipe: true, ...order, confirm_no_redundancy: true };
     const reply = await lab.api("n1", "POST", "/1.0/disks/3/replace", request);
     expect(reply.status, JSON.stringify(reply.body)).toBe(202);
     expect(
@@ -78,11 +78,15 @@ labSuite("the identity of disks and OSDs", () => {
     await lab?.down();
   });
 
-  it.each(["the released version", "this version"])(
+  it.each([
+    // That version always erases first.
+    ["the released version", {}],
+    ["this version", undefined],
+  ])(
     "keeps the old OSD and both disks if a replacement that %s began finds another disk under the name",
-    async () => {
+    async (_, order) => {
       const before = await uuidOf(3);
-      await startWaiting(named);
+      await startWaiting(named, order);
       await lab.kill("n1", "daemon");
       await swapNames();
       useVersion("current");
