@@ -33,7 +33,7 @@ export function leftDataWarning(data: LeftData, name: string): string {
   return {
     none: "",
     listed: `The data on some disks of ${name} is still readable until ${name} has erased them. Keep ${name} running, and give it away only when \`microceph jobs list\` on ${name} shows that each of its disk.erase jobs has succeeded.`,
-    stopped: `The erasure of a disk of ${name} has failed or was cancelled, so its data is still readable. \`microceph jobs list\` on ${name} names that disk. Erase or destroy it before you give ${name} away.`,
+    stopped: `The erasure of a disk of ${name} has failed or was cancelled, so its data is still readable. Before you give ${name} away, run \`microceph jobs list\` there, and erase or destroy each disk whose disk.erase job has not succeeded.`,
     unconfirmed: `${name} has not confirmed the erasure of its unencrypted disks and loop files, so their data may still be readable. Erase or destroy all disks of ${name} before you give it away.`,
   }[data];
 }
