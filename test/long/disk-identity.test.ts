@@ -41,8 +41,9 @@ labSuite("the identity of disks and OSDs", () => {
     const request = { path, wipe: true, ...order, confirm_no_redundancy: true };
     const reply = await lab.api("n1", "POST", "/1.0/disks/3/replace", request);
     expect(reply.status, JSON.stringify(reply.body)).toBe(202);
+    // The job reports 5 while it tests the new disk, and has not yet stored that disk's contents.
     expect(
-      await lastJob("the job to wait", ({ state, progress }) => state !== "running" || progress > 0),
+      await lastJob("the job to wait", ({ state, progress }) => state !== "running" || progress > 5),
     ).toMatchObject({ state: "running", error: null });
   };
   /** Gives each disk the other's name, as a reboot can. */
