@@ -142,7 +142,10 @@ labSuite("the identity of disks and OSDs", () => {
       await lab.api("n1", "POST", "/1.0/disks", { path: [`/dev/none${count}`] });
     await ended();
     await lab.api("n1", "POST", "/1.0/disks", { path: ["/dev/none"] });
-    expect(JSON.stringify(await lab.get("n1", "/1.0/jobs"))).not.toContain("disk.replace");
+    // The failed replacements are kept for longer.
+    expect(await lab.get("n1", "/1.0/jobs")).not.toContainEqual(
+      expect.objectContaining({ kind: "disk.replace", state: "success" }),
+    );
     const replace = `microceph disk replace 3 ${named} --wipe --erase-first --yes`;
     expect(await sh(replace)).toContain("has already been replaced");
     expect(await uuidOf(3)).toBe(before);
