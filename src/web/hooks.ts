@@ -81,7 +81,8 @@ export function useAction(): Action {
     running.current = true;
     setRefusal(undefined);
     report("working");
-    withoutReload(work(report))
+    // A form's own checks throw before its work returns a promise.
+    withoutReload((async () => work(report))())
       .catch((error: unknown) => setRefusal(Refusal.of(error)))
       .finally(() => {
         running.current = false;
