@@ -66,7 +66,7 @@ export function PasteLine({ node, secret, job }: PasteProps): VNode {
           <Field
             label="Line"
             name="line"
-            hint={`On your cluster's page, choose “Add a machine”. The line also installs the cluster's version. That cluster gets full control of ${node}, so use only a line from your own cluster.`}
+            hint={`On your cluster's page, choose “Add a machine”. Use only a line from your own cluster, because it gives the cluster full control of ${node}. The line also installs the cluster's version.`}
           />
         </Form>
       </Details>

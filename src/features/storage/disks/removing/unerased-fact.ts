@@ -12,9 +12,10 @@ export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
 };
 
 /**
- * What is known about the plain data of a leaving member, whose clean-up ends with its membership. `listed` data has a
- * job for each device, and `stopped` data has one that has failed or was cancelled. Data is `unconfirmed` before the
- * clean-up, and on 0.4.0, which erases only labels.
+ * What is known about the plain data of a leaving member, whose clean-up ends with its membership.
+ * - `listed`: each device has a job that erases it.
+ * - `stopped`: one of those jobs has failed or was cancelled.
+ * - `unconfirmed`: the clean-up has not run yet, or the member has 0.4.0, which erases only labels.
  */
 export const leftData = z.enum(["none", "listed", "stopped", "unconfirmed"]);
 export type LeftData = z.infer<typeof leftData>;
